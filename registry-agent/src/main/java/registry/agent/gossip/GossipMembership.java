@@ -19,14 +19,11 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,15 +38,13 @@ import registry.agent.gossip.keyring.KeyringReport;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.protocol.GossipMessage;
-import registry.agent.gossip.protocol.LocalClock;
-import registry.agent.gossip.protocol.LocalNode;
+import registry.agent.gossip.protocol.JoinPolicy;
 import registry.agent.gossip.protocol.MembershipProtocol;
-import registry.agent.gossip.protocol.NameConflictResolver;
 import registry.agent.gossip.protocol.ProtocolAction;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.agent.gossip.protocol.Seed;
-import registry.agent.gossip.seed.JoinCoordinator;
 import registry.agent.gossip.seed.JoinDialer;
+import registry.agent.gossip.seed.JoinTargets;
 import registry.agent.gossip.seed.MemberFileWriter;
 import registry.agent.gossip.seed.RetryJoin;
 import registry.agent.gossip.transport.GossipChannel;
@@ -61,6 +56,8 @@ import registry.api.Node;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.IpAddresses;
 import registry.common.os.ListenException;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
  * The agent's {@link Membership} implementation, which runs {@link MembershipProtocol} over a
@@ -74,6 +71,7 @@ import registry.common.os.ListenException;
 public final class GossipMembership implements Membership {
     private static final Logger log = LoggerFactory.getLogger(GossipMembership.class);
     private static final Duration LEFT_MEMBER_TTL = Duration.ofHours(24);
+    private static final long JOIN_TIMEOUT_MILLIS = 5_000;
     private static final long LEAVE_TIMEOUT_MILLIS = 5_000;
 
     /** How long startup waits for a server to acknowledge this node's first announcement. */
@@ -84,7 +82,6 @@ public final class GossipMembership implements Membership {
     private final UUID id = UUID.randomUUID();
     private final MemberTable table;
     private final MemberRecord initialRecord;
-    private final LocalNode node;
     private final UserEvents events = new UserEvents();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final CompletableFuture<String> fatal = new CompletableFuture<>();
@@ -96,29 +93,20 @@ public final class GossipMembership implements Membership {
     private final MemberFileWriter memberFileWriter;
     private final GossipSockets sockets;
     private final JoinDialer dialer;
-    private final JoinCoordinator joins;
+    private final JoinTargets joinTargets;
     private final ConnectivityCheck connectivity;
     private final KeyringManager keyrings;
-    private final NameConflictResolver nameConflict = new NameConflictResolver();
+    private final MembershipProtocol membership;
     private final GossipEventLoop protocol;
+    private final CompletableFuture<Void> nameChecked = new CompletableFuture<>();
     private final CompletableFuture<Void> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> hasLeft = new CompletableFuture<>();
     private final CompletableFuture<Void> announced = new CompletableFuture<>();
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
 
-    /**
-     * Whether the listeners have been notified of the latest change. While the flag is false, a
-     * notification is already scheduled, so a burst of changes results in a single notification.
-     */
-    private final AtomicBoolean listenersNotified = new AtomicBoolean(true);
-
-    /**
-     * The executor that notifies listeners and schedules join retries. Its tasks must not block on
-     * disk I/O.
-     */
-    private final ScheduledExecutorService scheduler =
-            Executors.newSingleThreadScheduledExecutor(
-                    Thread.ofPlatform().daemon().name("gossip-scheduler").factory());
+    private final Loop notifier =
+            new Loop("gossip-listeners", Clock.SYSTEM, _ -> notifyListeners());
+    private final Loop seedFinder = new Loop("gossip-seeds", Clock.SYSTEM, _ -> findSeeds());
 
     /**
      * Loads the last known members from disk. The gossip port is not bound until {@link #open} is
@@ -151,28 +139,28 @@ public final class GossipMembership implements Membership {
                         seeds.incarnation(),
                         0,
                         State.STARTING,
-                        System.currentTimeMillis());
-        memberFileWriter = new MemberFileWriter(id, table, seeds, config.keyring());
+                        Clock.SYSTEM.now().toEpochMilli());
+        memberFileWriter = new MemberFileWriter(id, table, seeds, config.keyring(), Clock.SYSTEM);
         sockets = new GossipSockets(config.keyring());
         dialer = new JoinDialer(seeds, sockets);
         connectivity = new ConnectivityCheck(initialRecord, table, config.keyring());
         keyrings = new KeyringManager(config.keyring(), config.nodeName());
-        node =
-                new LocalNode(
-                        initialRecord, new LocalClock(GossipEventLoop.now()), table, new Random());
-        protocol =
-                new GossipEventLoop(
-                        config, new MembershipProtocol(node, nameConflict), this::handleAction);
-        joins =
-                new JoinCoordinator(
-                        config, initialRecord, table, seeds, dialer, protocol, this::schedule);
+        joinTargets = new JoinTargets(initialRecord.datacenter(), table);
+        int retryMax = options.retryJoin().isEmpty() ? 0 : options.retryMax();
+        var joinPolicy = new JoinPolicy(options.retryInterval(), retryMax);
+        membership =
+                new MembershipProtocol(
+                        initialRecord, table, joinPolicy, new Random(), GossipEventLoop.now());
+        protocol = new GossipEventLoop(config, membership, this::handleAction);
         sockets.onIdentityProbe(request ->
                 request.indirect()
                         ? connectivity.probeMember(request.expected().nodeId())
                         : respondToProbe(request.expected()));
-        resources.push(scheduler::shutdownNow);
+        resources.push(notifier);
+        resources.push(seedFinder);
         resources.push(memberFileWriter);
         resources.push(keyrings);
+        resources.push(() -> nameChecked.cancel(false));
     }
 
     /**
@@ -255,9 +243,6 @@ public final class GossipMembership implements Membership {
      */
     public void announce() {
         protocol.accept(new ProtocolEvent.Started());
-        // Contact the seeds again, because nodes that were starting at the same time have not seen
-        // each other yet.
-        joins.contactSeeds();
         announced.completeOnTimeout(null, ANNOUNCE_TIMEOUT_MILLIS, MILLISECONDS).join();
     }
 
@@ -279,7 +264,7 @@ public final class GossipMembership implements Membership {
 
     private void connect() throws IOException {
         // Save this node's incarnation number to disk before other members can learn it.
-        CompletableFuture<Void> incarnationSaved = CompletableFuture.runAsync(seeds::write);
+        CompletableFuture<Void> incarnationSaved = CompletableFuture.runAsync(seeds::tryWrite);
         try {
             var channel = new GossipChannel(config, id, sockets, protocol);
             synchronized (resources) {
@@ -287,6 +272,8 @@ public final class GossipMembership implements Membership {
             }
             incarnationSaved.join();
             channel.connect(GossipChannel.CLUSTER);
+            notifier.start();
+            seedFinder.start();
         } catch (ListenException e) {
             throw e;
         } catch (Exception e) {
@@ -296,31 +283,23 @@ public final class GossipMembership implements Membership {
             checkPortAvailable();
             throw new IOException("failed to start gossip: " + e, e);
         }
-        joins.start();
-        if (options.retryMax() > 0 && !options.retryJoin().isEmpty()) {
-            schedule(
-                    () -> {
-                        // As in Consul, the join counts as successful if one of the join addresses
-                        // is this node's own address.
-                        if (!nameConflict.hasMetOthers() && !seeds.includesSelf()) {
-                            fatal.complete(
-                                    "max join retry exhausted: could not join any retry_join "
-                                            + "address; check the addresses, datacenter and "
-                                            + "encrypt settings, or increase retry_max");
-                        }
-                    },
-                    options.retryInterval().toMillis() * options.retryMax());
-        }
+    }
+
+    private Duration findSeeds() {
+        ProtocolEvent.Seeds found = seeds.find();
+        joinTargets.setSeeds(found.seeds());
+        protocol.accept(found);
+        return Loop.UNTIL_WOKEN;
     }
 
     @Override
     public Set<String> joinTargets() {
-        return joins.joinTargets();
+        return joinTargets.nodeIds();
     }
 
     @Override
     public Optional<Peer> conflictingMember() {
-        return Optional.ofNullable(node.olderNameHolder).map(MemberRecord::peer);
+        return membership.olderNameHolder().map(MemberRecord::peer);
     }
 
     private void awaitAcceptance() throws IOException {
@@ -329,7 +308,7 @@ public final class GossipMembership implements Membership {
                     options.startJoin().isEmpty() ? List.of() : dialer.dialAll(options.startJoin());
             awaitNameCheck();
             if (!joined.isEmpty()) {
-                joins.requireSameDatacenter(joined);
+                joinTargets.requireSameDatacenter(joined);
             }
         } catch (ApiException e) {
             throw new IOException("failed to join: " + e.text(), e);
@@ -337,14 +316,14 @@ public final class GossipMembership implements Membership {
     }
 
     private void awaitNameCheck() throws IOException {
-        boolean expectsOthers = hasSeeds();
-        long since = GossipEventLoop.now();
-        while (!fatal.isDone()
-                && !nameConflict.canProceed(GossipEventLoop.now(), expectsOthers, since)) {
-            LockSupport.parkNanos(10_000_000);
-            if (Thread.currentThread().isInterrupted()) {
-                throw new IOException("interrupted");
-            }
+        protocol.accept(new ProtocolEvent.CheckName(hasSeeds()));
+        try {
+            CompletableFuture.anyOf(nameChecked, fatal).get();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted", e);
+        } catch (ExecutionException | CancellationException e) {
+            throw new IOException("gossip was stopped during startup", e);
         }
         if (fatal.isDone()) {
             throw new IOException(fatal.join());
@@ -355,15 +334,16 @@ public final class GossipMembership implements Membership {
 
     private void handleAction(ProtocolAction.ForAgent action) {
         switch (action) {
-            case ProtocolAction.Changed changed -> {
-                if (listenersNotified.compareAndSet(true, false)) {
-                    schedule(this::onChanged, 0);
-                }
+            case ProtocolAction.Changed _ -> {
+                memberFileWriter.onChange();
+                notifier.wake();
             }
+            case ProtocolAction.FindSeeds _ -> seedFinder.wake();
+            case ProtocolAction.NameChecked _ -> nameChecked.complete(null);
             case ProtocolAction.Deliver delivery -> receive(delivery.message());
             case ProtocolAction.JoinResponse(String address, MemberRecord responder) -> {
-                joins.onResponse(address, responder);
-                schedule(this::onChanged, 0);
+                joinTargets.onResponse(address, responder);
+                notifier.wake();
             }
             case ProtocolAction.WrongDatacenter(MemberRecord member) -> {
                 if (warnings.allows(member.address())) {
@@ -384,18 +364,9 @@ public final class GossipMembership implements Membership {
         }
     }
 
-    private void onChanged() {
-        listenersNotified.set(true);
-        memberFileWriter.onChange();
-        listeners.forEach(listener -> schedule(listener, 0));
-    }
-
-    private void schedule(Runnable task, long delayMillis) {
-        try {
-            scheduler.schedule(task, delayMillis, MILLISECONDS);
-        } catch (RejectedExecutionException closed) {
-            log.trace("ignoring gossip task scheduled after shutdown");
-        }
+    private Duration notifyListeners() {
+        listeners.forEach(Runnable::run);
+        return Loop.UNTIL_WOKEN;
     }
 
     private void receive(GossipMessage message) {
@@ -501,7 +472,22 @@ public final class GossipMembership implements Membership {
     @Override
     public int join(List<String> addresses) {
         opened.join();
-        return joins.join(addresses);
+        List<Seed> reachable = dialer.dialAll(addresses);
+        reachable.forEach(joinTargets::expectResponse);
+        protocol.accept(new ProtocolEvent.Join(reachable));
+        // Like Consul, wait until the joined nodes are in the member list.
+        var finished = new CompletableFuture<Void>();
+        Runnable check =
+                () -> {
+                    if (reachable.stream().allMatch(joinTargets::isJoinFinished)) {
+                        finished.complete(null);
+                    }
+                };
+        listeners.add(check);
+        check.run();
+        finished.completeOnTimeout(null, JOIN_TIMEOUT_MILLIS, MILLISECONDS).join();
+        listeners.remove(check);
+        return joinTargets.requireSameDatacenter(reachable);
     }
 
     @Override
@@ -511,7 +497,7 @@ public final class GossipMembership implements Membership {
         hasLeft.completeOnTimeout(null, LEAVE_TIMEOUT_MILLIS, MILLISECONDS).join();
         if (!options.rejoinAfterLeave()) {
             seeds.forget();
-            seeds.write();
+            seeds.tryWrite();
         }
     }
 

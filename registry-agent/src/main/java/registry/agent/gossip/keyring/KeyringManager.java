@@ -12,18 +12,18 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.DurableFiles;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.rpc.encryption.Keyring;
 
 /**
  * The coordinator of cluster-wide keyring operations. It broadcasts a request, and each member
  * updates its local keyring and responds. Keys are sent only when gossip encryption is enforced in
- * both directions. The {@code gossip-keyring} thread applies local changes one at a time.
+ * both directions. Local changes are applied in the background, one at a time.
  */
 public final class KeyringManager implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyringManager.class);
@@ -38,15 +38,14 @@ public final class KeyringManager implements AutoCloseable {
     private final Keyring keyring;
     private final String node;
     private final Map<String, Round> pendingRounds = new ConcurrentHashMap<>();
-    private final ExecutorService writer =
-            Executors.newSingleThreadExecutor(
-                    Thread.ofPlatform().daemon().name("gossip-keyring").factory());
+    private final Loop writer = new Loop("gossip-keyring", Clock.SYSTEM, _ -> Loop.UNTIL_WOKEN);
 
     private record Round(Map<String, KeyringResponse> responses, CountDownLatch missing) {}
 
     public KeyringManager(Keyring keyring, String node) {
         this.keyring = keyring;
         this.node = node;
+        writer.start();
     }
 
     /**
@@ -162,6 +161,6 @@ public final class KeyringManager implements AutoCloseable {
 
     @Override
     public void close() {
-        writer.shutdownNow();
+        writer.close();
     }
 }

@@ -5,13 +5,11 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -324,17 +322,6 @@ public final class MemberTable {
     public List<MemberRecord> liveExcept(UUID process) {
         List<MemberRecord> live = all();
         live.removeIf(member -> !member.isLive() || member.process().equals(process));
-        return live;
-    }
-
-    /** Returns the gossip addresses of the live members. */
-    public synchronized Set<InetSocketAddress> liveAddresses() {
-        Set<InetSocketAddress> live = HashSet.newHashSet(members.size());
-        for (MemberEntry entry : members.values()) {
-            if (entry.address != null && entry.record.isLive()) {
-                live.add(entry.address);
-            }
-        }
         return live;
     }
 

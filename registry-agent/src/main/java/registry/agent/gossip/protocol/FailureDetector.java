@@ -49,12 +49,12 @@ import registry.rpc.membership.MembershipView.State;
  * <p>{@link #tick} returns the failed processes, and {@link MembershipProtocol} updates their
  * records. All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
-public class FailureDetector {
+class FailureDetector {
     private static final Logger log = LoggerFactory.getLogger(FailureDetector.class);
-    public static final long HEARTBEAT_INTERVAL_MILLIS = 800;
+    static final long HEARTBEAT_INTERVAL_MILLIS = 800;
 
     /** How long a process may be silent before it is probed. */
-    public static final long SUSPECT_TIMEOUT_MILLIS = 2_000;
+    static final long SUSPECT_TIMEOUT_MILLIS = 2_000;
 
     private static final long PROBE_INTERVAL_MILLIS = 200;
 

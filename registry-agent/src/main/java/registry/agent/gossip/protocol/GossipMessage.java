@@ -134,13 +134,6 @@ public record GossipMessage(
                 newEnvelope);
     }
 
-    /** Returns the address that this join request is sent to, or null for any other message. */
-    public @Nullable String requestedJoinAddress() {
-        return envelope != null && envelope.to().isEmpty() && !envelope.joinAddress().isEmpty()
-                ? envelope.joinAddress()
-                : null;
-    }
-
     boolean isFor(String nodeId) {
         return envelope == null || envelope.to().isEmpty() || envelope.to().contains(nodeId);
     }

@@ -5,7 +5,7 @@ package registry.agent.gossip.protocol;
  * on an overloaded host. A local stall therefore does not make other members appear to have timed
  * out.
  */
-public class LocalClock {
+class LocalClock {
     /**
      * The stall threshold. If a protocol step starts late by more than this time, this process is
      * considered to have stalled.
@@ -17,7 +17,7 @@ public class LocalClock {
     private long stalledMillis;
     private long wallOffset;
 
-    public LocalClock(long now) {
+    LocalClock(long now) {
         this.started = now;
         this.now = now;
     }

@@ -21,22 +21,15 @@ import registry.rpc.membership.MembershipView.State;
  * earlier ones. A new version therefore also overrides any state, such as FAILED, that other
  * members have assigned to this node.
  */
-public final class LocalNode {
+final class LocalNode {
     final LocalClock clock;
     final MemberTable table;
     final RandomGenerator random;
 
-    /**
-     * The most recently seen process that uses this node's name or ID and has been running longer
-     * than this node. It is null if no such process has been seen. Any thread may read this field.
-     */
-    public volatile @Nullable MemberRecord olderNameHolder;
-
     private final List<ProtocolAction> actions = new ArrayList<>();
     private MemberRecord record;
 
-    public LocalNode(
-            MemberRecord record, LocalClock clock, MemberTable table, RandomGenerator random) {
+    LocalNode(MemberRecord record, LocalClock clock, MemberTable table, RandomGenerator random) {
         this.record = record;
         this.clock = clock;
         this.table = table;

@@ -4,8 +4,10 @@ import java.net.InetSocketAddress;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,10 +30,10 @@ import registry.rpc.membership.MembershipView.State;
  * </pre>
  *
  * <ol>
- *   <li><b>Join.</b> The node contacts its seeds, obtains the member table, and checks that its own
- *       name is not taken. Other members do not store its record until the node has handled {@link
- *       ProtocolEvent.Started}. An agent that fails during startup therefore does not reset the
- *       failure timer of its previous process.
+ *   <li><b>Join.</b> The node contacts its seeds ({@link Joiner}), obtains the member table, and
+ *       checks that its own name is not taken. Other members do not store its record until the node
+ *       has handled {@link ProtocolEvent.Started}. An agent that fails during startup therefore
+ *       does not reset the failure timer of its previous process.
  *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and
  *       gossips the update. The member's neighbors also notify the servers directly.
  *   <li><b>Suspect.</b> A node that receives such an update does not apply it yet. Servers and the
@@ -46,7 +48,8 @@ import registry.rpc.membership.MembershipView.State;
  * </ol>
  *
  * <p>{@link #step} takes an event and returns the resulting actions. It uses no threads, sockets or
- * system clock, so tests can simulate a cluster deterministically. This class is not thread-safe.
+ * system clock, so tests can simulate a cluster deterministically. {@link Inbox} decides the order
+ * of the events. This class is not thread-safe.
  */
 public class MembershipProtocol {
     private static final Logger log = LoggerFactory.getLogger(MembershipProtocol.class);
@@ -64,19 +67,30 @@ public class MembershipProtocol {
     private final LocalNode node;
     private final LocalClock clock;
     private final MemberTable table;
-    private final NameConflictResolver nameConflict;
+    private final NameConflictResolver nameConflict = new NameConflictResolver();
     private final FailureDetector detector;
     private final Dissemination dissemination;
     private final Displacements displacements;
-    private final JoinPacer joinPacer;
+    private final Joiner joiner;
     private final Suspicions suspicions;
+    private final JoinPolicy joinPolicy;
 
     private boolean running;
     private long nextMaintenance = Long.MIN_VALUE;
     private long nextClaim = ProbeTarget.NEVER;
 
+    /** The name check that startup is waiting for, or null if there is none. */
+    private ProtocolEvent.@Nullable CheckName nameCheck;
+
+    private long nameCheckStartedAt;
+
+    /** The time at which {@code retry_max} expires, once the seeds are known. */
+    private long joinDeadline = ProbeTarget.NEVER;
+
     /** The last member that was reported to use this node's name or ID, or null if none was. */
     private @Nullable MemberRecord conflictingMember;
+
+    private volatile @Nullable MemberRecord olderNameHolder;
 
     /**
      * Whether this node is waiting for a server to acknowledge its startup announcement. The node
@@ -101,15 +115,25 @@ public class MembershipProtocol {
     /** The neighbors that have not yet acknowledged that this node is leaving. */
     private final Set<UUID> pendingLeaveAcks = new HashSet<>();
 
-    public MembershipProtocol(LocalNode node, NameConflictResolver nameConflict) {
-        this.node = node;
-        this.clock = node.clock;
-        this.table = node.table;
-        this.nameConflict = nameConflict;
+    /**
+     * Creates the protocol of a node that has not contacted other members yet.
+     *
+     * @param time the monotonic time in milliseconds
+     */
+    public MembershipProtocol(
+            MemberRecord self,
+            MemberTable table,
+            JoinPolicy joinPolicy,
+            RandomGenerator random,
+            long time) {
+        this.clock = new LocalClock(time);
+        this.node = new LocalNode(self, clock, table, random);
+        this.table = table;
+        this.joinPolicy = joinPolicy;
         this.detector = new FailureDetector(node);
         this.dissemination = new Dissemination(node, detector);
         this.displacements = new Displacements(node);
-        this.joinPacer = new JoinPacer(node, dissemination);
+        this.joiner = new Joiner(node, dissemination, joinPolicy);
         this.suspicions = new Suspicions(clock);
     }
 
@@ -134,13 +158,21 @@ public class MembershipProtocol {
                 detector.sendHeartbeats();
                 suspicions.postpone();
             }
-            case ProtocolEvent.Seeds found -> joinPacer.startAttempt(found.seeds());
+            case ProtocolEvent.Seeds found -> onSeeds(found);
+            case ProtocolEvent.Join join -> joiner.joinNow(join.seeds());
+            case ProtocolEvent.CheckName check -> {
+                nameCheck = check;
+                nameCheckStartedAt = time();
+            }
             case ProtocolEvent.Started _ -> onStarted();
             case ProtocolEvent.Packet packet -> onDatagram(packet.datagram(), packet.from());
             case ProtocolEvent.Ping ping -> onPing(ping.from(), ping.wantsAck());
             case ProtocolEvent.Message message -> onMessage(message.from(), message.message());
-            case ProtocolEvent.ConnectionLost lost -> detector.onConnectionLost(lost.address());
-            case ProtocolEvent.Refused refused -> onRefused(refused.address());
+            case ProtocolEvent.ConnectionLost lost -> {
+                detector.onConnectionLost(lost.address());
+                joiner.onDisconnected(lost.address());
+            }
+            case ProtocolEvent.ConnectFailed failure -> onConnectFailed(failure);
             case ProtocolEvent.Broadcast broadcast ->
                     dissemination.broadcast(node.id(), broadcast.message());
             case ProtocolEvent.Publish facts -> {
@@ -166,6 +198,10 @@ public class MembershipProtocol {
         if (clock.now() >= dissemination.nextFlushAt()) {
             dissemination.flush();
         }
+        if (time() >= nameCheckedAt()) {
+            nameCheck = null;
+            node.emit(new ProtocolAction.NameChecked());
+        }
         return node.takeActions();
     }
 
@@ -177,8 +213,9 @@ public class MembershipProtocol {
             running = true;
             announce();
         }
-        if (now >= joinPacer.nextSeedAt()) {
-            joinPacer.contactNextSeed(failed);
+        joiner.tick();
+        if (now >= joinDeadline) {
+            onJoinDeadline();
         }
         if (now >= nextMaintenance) {
             nextMaintenance = now + MAINTENANCE_INTERVAL_MILLIS;
@@ -211,21 +248,55 @@ public class MembershipProtocol {
     /**
      * Returns the monotonic time by which the next {@link ProtocolEvent.Tick} must be delivered.
      */
-    public long wakeAt() {
-        return clock.toMonotonic(nextDeadline());
+    long wakeAt() {
+        return Math.min(clock.toMonotonic(nextDeadline()), nameCheckedAt());
     }
 
     private long nextDeadline() {
         long next = Math.min(detector.wakeAt(), dissemination.nextFlushAt());
-        next = Math.min(next, Math.min(joinPacer.nextSeedAt(), nextClaim));
+        next = Math.min(next, Math.min(joiner.wakeAt(), nextClaim));
         return Math.min(next, suspicions.nextDeadline());
     }
 
-    public long time() {
+    long time() {
         return clock.toMonotonic(clock.now());
     }
 
+    /**
+     * Returns the most recently seen process that uses this node's name or ID and has been running
+     * longer. Any thread may call this method.
+     */
+    public Optional<MemberRecord> olderNameHolder() {
+        return Optional.ofNullable(olderNameHolder);
+    }
+
     // Joining and leaving
+
+    private void onSeeds(ProtocolEvent.Seeds found) {
+        joiner.setSeeds(found.seeds());
+        // As in Consul, a join address of this node itself counts as a successful join.
+        boolean isLimited = joinPolicy.retryMax() > 0 && !found.includesSelf();
+        long limit = joinPolicy.retryInterval().toMillis() * joinPolicy.retryMax();
+        joinDeadline = isLimited ? clock.now() - clock.upMillis() + limit : ProbeTarget.NEVER;
+    }
+
+    private void onJoinDeadline() {
+        joinDeadline = ProbeTarget.NEVER;
+        if (!nameConflict.hasMetOthers()) {
+            node.emit(
+                    new ProtocolAction.GiveUp(
+                            "max join retry exhausted: could not join any retry_join address; "
+                                    + "check the addresses, datacenter and encrypt settings, or "
+                                    + "increase retry_max"));
+        }
+    }
+
+    /** Returns the monotonic time at which the pending name check succeeds. */
+    private long nameCheckedAt() {
+        return nameCheck == null
+                ? ProbeTarget.NEVER
+                : nameConflict.proceedAt(nameCheck.expectsOthers(), nameCheckStartedAt);
+    }
 
     /**
      * Announces this node. The servers are notified directly, because they need this node's record
@@ -234,6 +305,7 @@ public class MembershipProtocol {
     private void onStarted() {
         log.debug("local member state changed: from={} to={}", node.record().state(), State.ALIVE);
         node.markStarted();
+        joiner.onStarted();
         announce();
         List<MemberRecord> servers =
                 table.liveExcept(node.id()).stream().filter(MemberRecord::server).toList();
@@ -338,7 +410,12 @@ public class MembershipProtocol {
         }
     }
 
-    private void onRefused(InetSocketAddress address) {
+    private void onConnectFailed(ProtocolEvent.ConnectFailed failure) {
+        InetSocketAddress address = failure.address();
+        joiner.onDisconnected(address);
+        if (!failure.isRefused()) {
+            return;
+        }
         detector.onRefused(address);
         if (conflictingMember != null && address.equals(conflictingMember.socketAddress())) {
             nameConflict.onHolderDown();
@@ -446,6 +523,7 @@ public class MembershipProtocol {
         if (envelope.to().isEmpty()) {
             dissemination.respondToJoin(sender, envelope.joinAddress());
         } else {
+            joiner.onResponse(envelope.joinAddress());
             node.emit(new ProtocolAction.JoinResponse(envelope.joinAddress(), sender));
         }
         if (!isUsable(sender)) {
@@ -455,8 +533,7 @@ public class MembershipProtocol {
 
     /**
      * Handles the sender's own record in a received message. Stores the record unless the sender is
-     * still starting. If the sender requested the full member table, sends the table, subject to a
-     * rate limit.
+     * still starting. If the sender requested the full member table, sends the table.
      *
      * <p>Both steps are skipped if another live process has the sender's name or node ID. A
      * sender's own earlier process, from before a restart, does not count as a conflict.
@@ -481,7 +558,7 @@ public class MembershipProtocol {
         if (record.state() != State.STARTING) {
             storeSenderRecord(record);
         }
-        if (wantsTable && joinPacer.tryAcquireTableSend(record.process())) {
+        if (wantsTable) {
             dissemination.compare(record, 1, table.all());
         }
     }
@@ -694,7 +771,7 @@ public class MembershipProtocol {
             // without the sender noticing. Contact that process to find out whether it is still
             // running.
             dissemination.requestTable(update);
-            MemberRecord older = node.olderNameHolder;
+            MemberRecord older = olderNameHolder;
             boolean hasYielded = older != null && older.process().equals(update.process());
             if (!node.isStarting() && !hasYielded && node.prepareRefutation(update)) {
                 announce();
@@ -720,7 +797,7 @@ public class MembershipProtocol {
             }
             return;
         }
-        node.olderNameHolder = record;
+        olderNameHolder = record;
         if (nameConflict.onClaim(time())) {
             node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));
         } else if (nameConflict.isAccepted()) {

@@ -1,7 +1,5 @@
 package registry.agent.gossip.protocol;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
-
 /**
  * The resolver that decides whether this node may keep its name and node ID. There are two kinds of
  * evidence for a conflict:
@@ -14,9 +12,9 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  *       node must stop, unless the cluster has already accepted it.
  * </ul>
  *
- * <p>All times are in milliseconds. This class is thread-safe.
+ * <p>All times are in milliseconds. This class is not thread-safe.
  */
-public final class NameConflictResolver {
+final class NameConflictResolver {
     private static final long MEMBER_LIST_TIMEOUT_MILLIS = 1_000;
 
     /**
@@ -33,22 +31,11 @@ public final class NameConflictResolver {
      */
     private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
 
-    @GuardedBy("this")
     private final Dispute reports = new Dispute();
-
-    @GuardedBy("this")
     private final Dispute claims = new Dispute();
-
-    @GuardedBy("this")
     private boolean receivedMembers;
-
-    @GuardedBy("this")
     private long metOthersAt;
-
-    @GuardedBy("this")
     private boolean metOthers;
-
-    @GuardedBy("this")
     private boolean accepted;
 
     /**
@@ -69,11 +56,15 @@ public final class NameConflictResolver {
         }
 
         boolean isActive(long now) {
-            return now - last <= QUIET_PERIOD_MILLIS;
+            return now < quietAt();
         }
 
-        boolean hasTimedOut(long now) {
-            return now - since > CONFLICT_TIMEOUT_MILLIS;
+        long quietAt() {
+            return last + QUIET_PERIOD_MILLIS + 1;
+        }
+
+        long timeoutAt() {
+            return since + CONFLICT_TIMEOUT_MILLIS + 1;
         }
     }
 
@@ -81,7 +72,7 @@ public final class NameConflictResolver {
      * Records that this node has received member records from the cluster. Startup waits for these
      * records, because they would reveal a name conflict.
      */
-    synchronized void onMembersReceived() {
+    void onMembersReceived() {
         receivedMembers = true;
     }
 
@@ -90,7 +81,7 @@ public final class NameConflictResolver {
      * 10.5 seconds after it first had neighbors, unless an older process is claiming its name or
      * ID. An accepted node keeps running if a name conflict occurs.
      */
-    synchronized void onNeighborsPresent(long now) {
+    void onNeighborsPresent(long now) {
         if (!metOthers) {
             metOthers = true;
             metOthersAt = now;
@@ -105,15 +96,15 @@ public final class NameConflictResolver {
      * Records that a server has stored this node's record. From then on, a name conflict no longer
      * stops this node.
      */
-    synchronized void accept() {
+    void accept() {
         accepted = true;
     }
 
-    public synchronized boolean hasMetOthers() {
+    boolean hasMetOthers() {
         return metOthers || receivedMembers;
     }
 
-    synchronized boolean isAccepted() {
+    boolean isAccepted() {
         return accepted;
     }
 
@@ -122,7 +113,7 @@ public final class NameConflictResolver {
      * Startup is then delayed for at most {@link #CONFLICT_TIMEOUT_MILLIS}. The delay ends earlier
      * if the reports stop or if a connection to the other process is refused.
      */
-    synchronized void onConflictReported(long now) {
+    void onConflictReported(long now) {
         reports.add(now);
         receivedMembers = true;
     }
@@ -131,7 +122,7 @@ public final class NameConflictResolver {
      * Discards the conflict reports after a connection to the conflicting process was refused. The
      * refusal shows that the process has exited and no longer uses this node's name or ID.
      */
-    synchronized void onHolderDown() {
+    void onHolderDown() {
         reports.last = Dispute.NEVER;
     }
 
@@ -141,25 +132,25 @@ public final class NameConflictResolver {
      * @return whether this node must stop, because the claims have continued for too long and the
      *     cluster has not accepted this node
      */
-    synchronized boolean onClaim(long now) {
+    boolean onClaim(long now) {
         claims.add(now);
         receivedMembers = true;
-        return !accepted && claims.hasTimedOut(now);
+        return !accepted && now >= claims.timeoutAt();
     }
 
     /**
-     * Returns whether startup may continue. A claim blocks startup for as long as it is repeated. A
-     * report may be outdated, so it blocks startup for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
+     * Returns the time at which startup may continue unless more evidence arrives. A claim blocks
+     * startup for as long as it is repeated. A report may be outdated, so it blocks startup for at
+     * most {@link #CONFLICT_TIMEOUT_MILLIS}.
      *
      * @param expectsOthers whether other members may exist. If true, startup also waits up to one
      *     second to receive their member records.
      * @param since the time at which this node started to wait
      */
-    public synchronized boolean canProceed(long now, boolean expectsOthers, long since) {
-        boolean doneWaiting =
-                !expectsOthers || receivedMembers || now - since >= MEMBER_LIST_TIMEOUT_MILLIS;
-        boolean disputed =
-                claims.isActive(now) || (reports.isActive(now) && !reports.hasTimedOut(now));
-        return doneWaiting && !disputed;
+    long proceedAt(boolean expectsOthers, long since) {
+        long membersAt =
+                expectsOthers && !receivedMembers ? since + MEMBER_LIST_TIMEOUT_MILLIS : since;
+        long reportsEndAt = Math.min(reports.quietAt(), reports.timeoutAt());
+        return Math.max(membersAt, Math.max(claims.quietAt(), reportsEndAt));
     }
 }

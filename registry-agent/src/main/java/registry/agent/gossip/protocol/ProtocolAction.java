@@ -30,6 +30,12 @@ public sealed interface ProtocolAction {
      */
     record Disconnect(InetSocketAddress from) implements ProtocolAction {}
 
+    /** A request to look up the seeds and to respond with {@link ProtocolEvent.Seeds}. */
+    record FindSeeds() implements ForAgent {}
+
+    /** A notification that no other member is known to use this node's name or ID. */
+    record NameChecked() implements ForAgent {}
+
     /** A received user event, keyring request or keyring response. */
     record Deliver(GossipMessage message) implements ForAgent {}
 
@@ -66,7 +72,7 @@ public sealed interface ProtocolAction {
      */
     record HeartbeatsMissing(@Nullable MemberRecord neighbor) implements ForAgent {}
 
-    /** A notification that this node must stop because another process has its name or ID. */
+    /** A notification that this node must stop, because of a name conflict or {@code retry_max}. */
     record GiveUp(String reason) implements ForAgent {}
 
     record Log(Level level, String line) implements ForAgent {}

@@ -2,6 +2,7 @@ package registry.agent.gossip.protocol;
 
 import java.net.InetSocketAddress;
 import java.util.Collection;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.UUID;
 
@@ -17,8 +18,23 @@ public sealed interface ProtocolEvent {
     /** A request to keep sending heartbeats while a backlog of events delays the ticks. */
     record Backlog() implements ProtocolEvent {}
 
-    /** An event that requests a join attempt through the given seed addresses. */
-    record Seeds(Collection<Seed> seeds) implements ProtocolEvent {}
+    /**
+     * The response to {@link ProtocolAction.FindSeeds}.
+     *
+     * @param includesSelf whether a join address is this node's own. Such an address is not a seed.
+     */
+    record Seeds(Collection<Seed> seeds, boolean includesSelf) implements ProtocolEvent {}
+
+    /** An operator's request to contact the given seeds now. */
+    record Join(List<Seed> seeds) implements ProtocolEvent {}
+
+    /**
+     * A request to check that no other member has this node's name or ID. The result is {@link
+     * ProtocolAction.NameChecked} or {@link ProtocolAction.GiveUp}.
+     *
+     * @param expectsOthers whether other members may exist
+     */
+    record CheckName(boolean expectsOthers) implements ProtocolEvent {}
 
     /** An event that reports that the agent has started. Other members can then see this node. */
     record Started() implements ProtocolEvent {}
@@ -37,8 +53,12 @@ public sealed interface ProtocolEvent {
     /** The loss of the TCP connection to a gossip address. */
     record ConnectionLost(InetSocketAddress address) implements ProtocolEvent {}
 
-    /** A refused attempt to connect to a gossip address. */
-    record Refused(InetSocketAddress address) implements ProtocolEvent {}
+    /**
+     * A failed attempt to connect to a gossip address.
+     *
+     * @param isRefused whether the host refused the connection, which shows that no agent listens
+     */
+    record ConnectFailed(InetSocketAddress address, boolean isRefused) implements ProtocolEvent {}
 
     /** A request to broadcast a user event or a keyring operation to all members. */
     record Broadcast(GossipMessage message) implements ProtocolEvent {}

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.gossip.member.MemberRecord;
+import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.agent.gossip.protocol.Seed;
 import registry.api.json.Json;
 import registry.common.net.HostPort;
@@ -167,26 +168,13 @@ public final class RetryJoin {
      * Returns the seeds for the join addresses and the remembered members, skipping this node's own
      * addresses and names that cannot be resolved. May block on DNS lookups.
      */
-    List<Seed> seeds() {
+    public ProtocolEvent.Seeds find() {
+        Set<InetSocketAddress> addresses = resolveAll();
+        boolean includesSelf = addresses.removeIf(isSelf);
         Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
-        addresses().forEach(address -> seeds.put(address, Seed.joinAddress(address)));
+        addresses.forEach(address -> seeds.put(address, Seed.joinAddress(address)));
         remembered.forEach(seed -> seeds.putIfAbsent(seed.address(), seed));
-        return List.copyOf(seeds.values());
-    }
-
-    /**
-     * Resolves the join addresses, skipping this node's addresses and names that cannot be
-     * resolved. May block on DNS lookups.
-     */
-    Set<InetSocketAddress> addresses() {
-        Set<InetSocketAddress> resolved = resolveAll();
-        resolved.removeIf(isSelf);
-        return resolved;
-    }
-
-    /** Returns whether a join address resolves to this node. May block on DNS lookups. */
-    public boolean includesSelf() {
-        return resolveAll().stream().anyMatch(isSelf);
+        return new ProtocolEvent.Seeds(List.copyOf(seeds.values()), includesSelf);
     }
 
     private Set<InetSocketAddress> resolveAll() {
@@ -239,18 +227,23 @@ public final class RetryJoin {
 
     /**
      * Saves the incarnation and the last known members to the member file, and blocks until the
-     * write has finished. A failure is logged. Does nothing if there is no member file.
+     * write has finished. Does nothing if there is no member file.
      */
-    public void write() {
+    void write() throws IOException {
         if (file == null) {
             return;
         }
+        synchronized (fileLock) {
+            Map<String, String> members = new TreeMap<>();
+            remembered.forEach(seed -> members.put(seed.addressText(), seed.nodeId()));
+            DurableFiles.replace(file, Json.write(new MemberFile(incarnation, members)));
+        }
+    }
+
+    /** Like {@link #write}, but logs a failure instead of throwing it. */
+    public void tryWrite() {
         try {
-            synchronized (fileLock) {
-                Map<String, String> members = new TreeMap<>();
-                remembered.forEach(seed -> members.put(seed.addressText(), seed.nodeId()));
-                DurableFiles.replace(file, Json.write(new MemberFile(incarnation, members)));
-            }
+            write();
         } catch (IOException e) {
             LOG.warn(
                     "failed to save last known members: file={} error=\"{}\"",

@@ -6,9 +6,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Objects;
-import java.util.Queue;
 import java.util.UUID;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -20,22 +18,20 @@ import org.jgroups.stack.IpAddress;
 import org.jgroups.stack.Protocol;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.protocol.Datagram;
-import registry.agent.gossip.protocol.FailureDetector;
 import registry.agent.gossip.protocol.GossipMessage;
+import registry.agent.gossip.protocol.Inbox;
 import registry.agent.gossip.protocol.MembershipProtocol;
 import registry.agent.gossip.protocol.ProtocolAction;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.api.json.Json;
 import registry.common.os.ListenException;
+import registry.common.task.Clock;
 
 /**
  * The JGroups protocol layer that runs {@link MembershipProtocol} on top of {@link GossipTcp},
- * replacing the JGroups group membership service. A single thread, {@code gossip}, passes queued
- * events and timer ticks to the protocol one at a time and executes the resulting actions.
- *
- * <p>A busy node must not look like a failed one, because a false failure causes more gossip.
- * Datagrams therefore have their own queue and overtake the TCP messages, which are much more
- * expensive to process, and heartbeats are sent even while a backlog delays the next tick.
+ * replacing the JGroups group membership service. A single thread, {@code gossip}, takes events
+ * from the {@link Inbox} and executes the resulting actions. It is a platform thread, because busy
+ * virtual threads could delay a virtual thread's heartbeats indefinitely.
  */
 public final class GossipEventLoop extends Protocol {
     /** The maximum total size of the received messages that are queued for the event loop. */
@@ -44,34 +40,12 @@ public final class GossipEventLoop extends Protocol {
     /** The approximate memory that a queued event needs in addition to its content. */
     private static final int EVENT_OVERHEAD_BYTES = 256;
 
-    /**
-     * The maximum number of datagrams that are processed between two events from {@link #tasks}.
-     * Without the limit, a flood of datagrams could delay the queued events indefinitely.
-     */
-    private static final int MAX_DATAGRAMS_PER_TASK = 32;
-
-    /** The time without heartbeats after which the loop sends them without waiting for a tick. */
-    private static final long MAX_HEARTBEAT_GAP_MILLIS =
-            FailureDetector.HEARTBEAT_INTERVAL_MILLIS + 200;
-
     private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
     private final GossipConfig config;
-    private final MembershipProtocol membership;
+    private final Inbox inbox;
     private final Consumer<ProtocolAction.ForAgent> agent;
-    private final Queue<Task> datagramTasks = new ConcurrentLinkedQueue<>();
-    private final Queue<Task> tasks = new ConcurrentLinkedQueue<>();
-    private final PendingJoins pendingJoins = new PendingJoins();
-    private long lastHeartbeatAt = now();
     private volatile @Nullable GossipUdp datagrams;
     private volatile @Nullable Thread thread;
-
-    /**
-     * A queued event.
-     *
-     * @param arrived the arrival time, as returned by {@link GossipEventLoop#now}
-     * @param bytes the queue space to release after the event has been processed
-     */
-    private record Task(long arrived, ProtocolEvent input, int bytes) {}
 
     /**
      * Creates the event loop without starting it.
@@ -83,13 +57,17 @@ public final class GossipEventLoop extends Protocol {
             MembershipProtocol membership,
             Consumer<ProtocolAction.ForAgent> agent) {
         this.config = config;
-        this.membership = membership;
+        this.inbox = new Inbox(membership);
         this.agent = agent;
     }
 
     /** Returns the monotonic time in milliseconds that drives {@link MembershipProtocol}. */
     public static long now() {
-        return System.nanoTime() / 1_000_000;
+        return Clock.SYSTEM.nanos() / 1_000_000;
+    }
+
+    private static long wallMillis() {
+        return Clock.SYSTEM.now().toEpochMilli();
     }
 
     /** Converts a JGroups address to the process ID that it represents. */
@@ -108,7 +86,7 @@ public final class GossipEventLoop extends Protocol {
     @Override
     public void start() throws ListenException {
         datagrams = new GossipUdp(config, this::acceptDatagram);
-        step(now(), new ProtocolEvent.Tick(System.currentTimeMillis()));
+        inbox.start(now(), wallMillis()).forEach(this::tryExecute);
         Thread started = Thread.ofPlatform().daemon().name("gossip").unstarted(this::run);
         thread = started;
         started.start();
@@ -129,75 +107,20 @@ public final class GossipEventLoop extends Protocol {
 
     private void run() {
         while (thread == Thread.currentThread()) {
-            if (tasks.isEmpty() && datagramTasks.isEmpty()) {
-                LockSupport.parkNanos(MILLISECONDS.toNanos(membership.wakeAt() - now()));
-            }
-            // Before running the tick, process the events that have already arrived. Otherwise
-            // their senders would be considered silent.
-            processBatch();
-            if (now() >= membership.wakeAt()) {
-                step(now(), new ProtocolEvent.Tick(System.currentTimeMillis()));
+            LockSupport.parkNanos(MILLISECONDS.toNanos(inbox.wakeAt() - now()));
+            try {
+                inbox.processNext(now(), wallMillis()).forEach(this::tryExecute);
+            } catch (RuntimeException e) {
+                log.error("failed to process gossip event", e);
             }
         }
     }
 
-    /**
-     * Processes the events that are queued now, and some of the datagrams that arrive meanwhile.
-     */
-    private void processBatch() {
-        long batchStart = now();
-        processDatagrams(Integer.MAX_VALUE);
-        while (processNext(tasks, batchStart)) {
-            processDatagrams(MAX_DATAGRAMS_PER_TASK);
-        }
-        long durationMillis = now() - batchStart;
-        if (durationMillis > FailureDetector.SUSPECT_TIMEOUT_MILLIS) {
-            log.warn(
-                    "gossip is receiving messages faster than this process can handle them: duration_millis=%d",
-                    durationMillis);
-        }
-    }
-
-    /** Processes up to {@code limit} of the datagrams that are queued now. */
-    private void processDatagrams(int limit) {
-        long start = now();
-        int count = 0;
-        while (count < limit && processNext(datagramTasks, start)) {
-            count++;
-        }
-    }
-
-    /**
-     * Processes the first task of a queue, provided that the task arrived by {@code time}. Returns
-     * whether a task was processed.
-     */
-    private boolean processNext(Queue<Task> queue, long time) {
-        Task task = queue.peek();
-        if (task == null || task.arrived() > time) {
-            return false;
-        }
-        queue.remove();
-        step(Math.max(membership.time(), task.arrived()), task.input());
-        queueSpace.release(task.bytes());
-        if (now() - lastHeartbeatAt > MAX_HEARTBEAT_GAP_MILLIS) {
-            lastHeartbeatAt = now();
-            step(membership.time(), new ProtocolEvent.Backlog());
-        }
-        return true;
-    }
-
-    private void step(long now, ProtocolEvent event) {
+    private void tryExecute(ProtocolAction action) {
         try {
-            for (ProtocolAction action : membership.step(now, event)) {
-                try {
-                    execute(action);
-                } catch (RuntimeException e) {
-                    log.warn("failed to execute gossip action: action=" + action, e);
-                }
-            }
+            execute(action);
         } catch (RuntimeException e) {
-            log.error(
-                    "failed to process gossip event: type=" + event.getClass().getSimpleName(), e);
+            log.warn("failed to execute gossip action: action=" + action, e);
         }
     }
 
@@ -220,8 +143,7 @@ public final class GossipEventLoop extends Protocol {
     }
 
     private void enqueue(ProtocolEvent event, int bytes) {
-        (event instanceof ProtocolEvent.Packet ? datagramTasks : tasks)
-                .add(new Task(now(), event, bytes));
+        inbox.add(now(), event, () -> queueSpace.release(bytes));
         if (!(event instanceof ProtocolEvent.Packet(Datagram datagram, var from))
                 || datagram.kind() != Datagram.Kind.HEARTBEAT) {
             LockSupport.unpark(thread);
@@ -272,10 +194,10 @@ public final class GossipEventLoop extends Protocol {
 
     @Override
     public @Nullable Object up(Event event) {
-        switch (event.getType()) {
-            case GossipTcp.CLOSED -> accept(new ProtocolEvent.ConnectionLost(event.getArg()));
-            case GossipTcp.REFUSED -> accept(new ProtocolEvent.Refused(event.getArg()));
-            default -> up_prot.up(event);
+        if (event.getType() == GossipTcp.CONNECTION_EVENT) {
+            accept(event.<ProtocolEvent>getArg());
+        } else {
+            up_prot.up(event);
         }
         return null;
     }
@@ -284,34 +206,16 @@ public final class GossipEventLoop extends Protocol {
 
     private void execute(ProtocolAction action) {
         switch (action) {
-            case ProtocolAction.JoinResponse response -> {
-                pendingJoins.onResponse(response.joinAddress());
-                agent.accept(response);
-            }
             case ProtocolAction.ForAgent forAgent -> agent.accept(forAgent);
-            case ProtocolAction.SendMessage(List<InetSocketAddress> to, GossipMessage message) -> {
-                if (!isRedundantJoinRequest(to.getFirst(), message)) {
+            case ProtocolAction.SendMessage(List<InetSocketAddress> to, GossipMessage message) ->
                     sendMessage(to, message);
-                }
-            }
             case ProtocolAction.Ping ping ->
                     send(ping.to(), new byte[] {(byte) (ping.wantsAck() ? 1 : 0)});
             case ProtocolAction.Disconnect disconnect ->
                     tcp().disconnect(toAddress(disconnect.from()));
-            case ProtocolAction.Send(Datagram datagram, InetSocketAddress to) -> {
-                if (datagram.kind() == Datagram.Kind.HEARTBEAT) {
-                    lastHeartbeatAt = now();
-                }
-                datagrams().send(datagram, to);
-            }
+            case ProtocolAction.Send(Datagram datagram, InetSocketAddress to) ->
+                    datagrams().send(datagram, to);
         }
-    }
-
-    private boolean isRedundantJoinRequest(InetSocketAddress to, GossipMessage message) {
-        String joinAddress = message.requestedJoinAddress();
-        return joinAddress != null
-                && !pendingJoins.trySend(
-                        joinAddress, message.self(), tcp().isConnectedTo(toAddress(to)), now());
     }
 
     private GossipTcp tcp() {

@@ -9,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jgroups.Address;
 import org.jgroups.BytesMessage;
 import org.jgroups.Event;
@@ -21,6 +22,7 @@ import org.jgroups.util.Util;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.member.MemberTable;
+import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.common.limit.ClientQuota;
 import registry.common.util.ByteArrays;
 
@@ -31,15 +33,10 @@ import registry.common.util.ByteArrays;
  */
 public final class GossipTcp extends TCP {
     /**
-     * The type of the event that is passed up the stack when the connection to an address has
-     * closed.
+     * The type of the event that is passed up the stack when a connection has closed or could not
+     * be opened. Its argument is a {@link ProtocolEvent}.
      */
-    static final int CLOSED = Event.USER_DEFINED + 1;
-
-    /**
-     * The type of the event that is passed up the stack when a connection to an address is refused.
-     */
-    static final int REFUSED = Event.USER_DEFINED + 2;
+    static final int CONNECTION_EVENT = Event.USER_DEFINED + 1;
 
     public static final int CONNECT_TIMEOUT_MILLIS = 2_000;
 
@@ -132,12 +129,10 @@ public final class GossipTcp extends TCP {
         }
     }
 
-    private void up(int type, Address peer) {
-        if (connected && peer instanceof IpAddress address) {
-            up_prot.up(
-                    new Event(
-                            type,
-                            new InetSocketAddress(address.getIpAddress(), address.getPort())));
+    private void report(Address peer, Function<InetSocketAddress, ProtocolEvent> event) {
+        if (connected && peer instanceof IpAddress ip) {
+            var address = new InetSocketAddress(ip.getIpAddress(), ip.getPort());
+            up_prot.up(new Event(CONNECTION_EVENT, event.apply(address)));
         }
     }
 
@@ -154,21 +149,16 @@ public final class GossipTcp extends TCP {
                 disconnect(to);
             }
             return srv.running();
-        } catch (ConnectException e) {
-            if (String.valueOf(e.getMessage()).contains("refused")) {
-                up(REFUSED, to);
-            }
-            return false;
         } catch (Exception e) {
             log.trace(
                     "failed to connect to gossip peer: from=%s to=%s error=\"%s\"",
                     local_addr, to, e);
+            // The JDK also throws ConnectException when the kernel gives up on a connection, but
+            // CONNECT_TIMEOUT_MILLIS expires long before that.
+            boolean isRefused = e instanceof ConnectException;
+            report(to, address -> new ProtocolEvent.ConnectFailed(address, isRefused));
             return false;
         }
-    }
-
-    boolean isConnectedTo(Address peer) {
-        return srv.connectionEstablishedTo(peer);
     }
 
     void disconnect(Address from) {
@@ -183,7 +173,7 @@ public final class GossipTcp extends TCP {
     public void connectionClosed(Connection connection) {
         Address peer = connection.peerAddress();
         if (peer != null && !srv.connectionEstablishedTo(peer)) {
-            up(CLOSED, peer);
+            report(peer, ProtocolEvent.ConnectionLost::new);
         }
     }
 

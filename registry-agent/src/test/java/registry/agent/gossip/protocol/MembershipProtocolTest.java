@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,16 +32,13 @@ class MembershipProtocolTest {
     }
 
     private static MembershipProtocol protocol(MemberRecord self) {
-        return protocol(node(self));
-    }
-
-    private static LocalNode node(MemberRecord self) {
-        var table = new MemberTable(60_000, 60_000);
-        return new LocalNode(self, new LocalClock(0), table, new Random(1));
-    }
-
-    private static MembershipProtocol protocol(LocalNode node) {
-        var protocol = new MembershipProtocol(node, new NameConflictResolver());
+        var protocol =
+                new MembershipProtocol(
+                        self,
+                        new MemberTable(60_000, 60_000),
+                        new JoinPolicy(Duration.ofSeconds(30), 0),
+                        new Random(1),
+                        0);
         protocol.step(0, new ProtocolEvent.Tick(0));
         return protocol;
     }
@@ -164,8 +162,7 @@ class MembershipProtocolTest {
         MemberRecord other = member("n2", 8302);
         UUID id = other.process();
         var ack = new Datagram(Kind.ACK, id, self.process(), id, self.socketAddress());
-        LocalNode node = node(self);
-        MembershipProtocol protocol = protocol(node);
+        MembershipProtocol protocol = protocol(self);
         protocol.step(2, new ProtocolEvent.Message(id, GossipMessage.of(other, 2, List.of())));
         Map<Long, ProtocolAction> reports = new TreeMap<>();
         for (long now = protocol.wakeAt(); now < 40_000; now = protocol.wakeAt()) {

@@ -28,7 +28,7 @@ class NameConflictResolverTest {
     }
 
     private boolean canProceed() {
-        return resolver.canProceed(now, true, 0);
+        return now >= resolver.proceedAt(true, 0);
     }
 
     @Test
@@ -87,7 +87,7 @@ class NameConflictResolverTest {
      */
     @Test
     void acceptsNodeSomeTimeAfterItFindsNeighbors() {
-        assertThat(resolver.canProceed(now, false, now)).isTrue();
+        assertThat(resolver.proceedAt(false, now)).isEqualTo(now);
         assertThat(resolver.hasMetOthers()).isFalse();
         resolver.onNeighborsPresent(now);
         assertThat(resolver.isAccepted()).isFalse();
@@ -105,7 +105,7 @@ class NameConflictResolverTest {
 
     @Test
     void givesUpWhenNameHolderIsFoundAfterStartup() {
-        assertThat(resolver.canProceed(now, false, now)).isTrue();
+        assertThat(resolver.proceedAt(false, now)).isEqualTo(now);
         everyHalfSecond(
                 8,
                 () -> {

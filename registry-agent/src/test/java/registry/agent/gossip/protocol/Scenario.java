@@ -1,5 +1,6 @@
 package registry.agent.gossip.protocol;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -27,6 +28,7 @@ import registry.rpc.membership.MembershipView.State;
  *   <li>{@code kill}, {@code poweroff}, {@code start}, {@code freeze}, {@code thaw} and {@code
  *       leave} NODES apply that action to each node.
  *   <li>{@code starve} NODES lets the nodes run only a tenth of the time, until {@code feed} NODES.
+ *   <li>{@code slow} FACTOR NODES multiplies the nodes' {@link ProcessingCost}.
  *   <li>{@code replay} NODES delivers the nodes' most recent datagrams to other nodes again.
  *   <li>{@code deafen} NODES drops the nodes' incoming traffic.
  *   <li>{@code mute} NODES drops the nodes' outgoing traffic.
@@ -40,8 +42,12 @@ import registry.rpc.membership.MembershipView.State;
  *   <li>NODE {@code is refused} asserts that the node stopped because of a name conflict.
  * </ul>
  *
+ * <p>The lines {@code retry_join} COUNT and {@code retry_interval} SECONDS configure all nodes to
+ * join the first COUNT nodes at that interval. The first three nodes are servers.
+ *
  * <p>Every scenario also checks that no node is marked as failed while most other nodes can reach
  * it. The check tolerates a few unavoidable cases, such as packet loss that drops every probe.
+ * Without network faults, no node may report that UDP is blocked.
  */
 record Scenario(String text) {
     /** The violations that were found, and the trace of all events if tracing was enabled. */
@@ -61,8 +67,11 @@ record Scenario(String text) {
                         simulation.atTime(10L * i, () -> simulation.start(machine));
                     }
                 }
+                case "retry_join" -> simulation.joinAddresses = Integer.parseInt(words[1]);
+                case "retry_interval" ->
+                        simulation.retryInterval = Duration.ofMillis(millis(words[1]));
                 case "at" -> {
-                    long time = (long) (Double.parseDouble(words[1]) * 1_000);
+                    long time = millis(words[1]);
                     end = Math.max(end, time);
                     String[] rest = Arrays.copyOfRange(words, 2, words.length);
                     if (rest[0].equals("clone")) {
@@ -77,6 +86,10 @@ record Scenario(String text) {
         simulation.runUntil(end + 1);
         never.forEach(words -> checkNever(simulation, words));
         return new Result(simulation.violations, simulation.trace);
+    }
+
+    private static long millis(String seconds) {
+        return (long) (Double.parseDouble(seconds) * 1_000);
     }
 
     private static void execute(Simulation simulation, String[] words, String line) {
@@ -111,6 +124,9 @@ record Scenario(String text) {
         List<String> arguments = list.subList(1, words.length);
         switch (words[0]) {
             case "lose" -> simulation.loss(Integer.parseInt(words[1]));
+            case "slow" ->
+                    machines(simulation, list.subList(2, words.length))
+                            .forEach(machine -> machine.slowdown = Integer.parseInt(words[1]));
             case "blockudp" -> simulation.blockUdp(true);
             case "heal" -> simulation.heal();
             case "cut" -> {

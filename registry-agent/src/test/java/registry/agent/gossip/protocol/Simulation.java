@@ -2,6 +2,7 @@ package registry.agent.gossip.protocol;
 
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -25,49 +26,19 @@ import registry.rpc.membership.MembershipView.State;
 
 /**
  * A cluster of {@link MembershipProtocol} instances with a simulated clock and a network that can
- * drop, delay and partition traffic. All times are in milliseconds.
+ * drop, delay and partition traffic. Each node needs {@linkplain ProcessingCost time} to handle an
+ * event. All times are in milliseconds.
  */
 final class Simulation {
-    private static final long ISOLATION_THRESHOLD_MILLIS = 1_000;
-
-    /**
-     * The interval between join attempts during {@link #INITIAL_JOIN_PERIOD_MILLIS}. Later attempts
-     * use {@link #JOIN_INTERVAL_MILLIS}.
-     */
-    private static final long INITIAL_JOIN_INTERVAL_MILLIS = 1_000;
-
-    private static final long INITIAL_JOIN_PERIOD_MILLIS = 10_000;
-    private static final long JOIN_INTERVAL_MILLIS = 30_000;
-
-    /**
-     * The maximum number of addresses that a node contacts to join the cluster. These addresses
-     * simulate both the configured join addresses and the member addresses that an agent saves on
-     * disk.
-     */
-    private static final int MAX_SEEDS = 10;
-
-    /**
-     * How long contact with a node counts as recent. A node must not mark a sender as failed within
-     * this time of receiving its message over a working link.
-     */
-    private static final long RECENT_CONTACT_MILLIS = 1_900;
-
-    /** The time that a refutation normally needs to reach all nodes. */
-    private static final long REFUTATION_DELAY_MILLIS = 1_000;
+    /** The time after which an attempt to connect to an unreachable host fails. */
+    private static final long CONNECT_TIMEOUT_MILLIS = 2_000;
 
     /**
      * The longest TCP retransmission timeout. The simulation decides at send time how often a
      * message is lost. Without a limit, the message could still be delayed long after the network
      * has healed.
      */
-    private static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
-
-    /**
-     * The number of probes after which the simulation tolerates a false failure during packet loss.
-     * A node may mark a running member as failed if it has sent that member at least this many
-     * probes in the last two seconds.
-     */
-    private static final int MIN_UNANSWERED_PROBES = 5;
+    static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
 
     /**
      * The interval at which simulated TCP retransmits data during a partition. Delayed data arrives
@@ -85,18 +56,27 @@ final class Simulation {
     final List<String> trace = new ArrayList<>();
     final List<FailureDetection> detections = new ArrayList<>();
     final Random random;
+
+    /**
+     * The number of hosts that a node contacts to join the cluster. They simulate both the
+     * configured join addresses and the addresses that an agent saves on disk.
+     */
+    int joinAddresses = 10;
+
+    Duration retryInterval = Duration.ofSeconds(30);
     private final boolean traces;
     private final PriorityQueue<Event> events =
             new PriorityQueue<>(
                     Comparator.comparingLong(Event::at).thenComparingLong(Event::order));
     private final Map<InetSocketAddress, Machine> byAddress = new HashMap<>();
     private final Map<UUID, Process> processes = new HashMap<>();
-    private long now = 1_000_000;
+    long now = 1_000_000;
     private final long startTime = now;
     private long order;
-    private int loss;
-    private boolean udpBlocked;
-    private long healedAt;
+    int loss;
+    boolean udpBlocked;
+    long healedAt;
+    private boolean hadNetworkFault;
 
     Simulation(long seed, boolean traces) {
         random = new Random(seed);
@@ -118,6 +98,9 @@ final class Simulation {
         boolean on = true;
         boolean refused;
         boolean starved;
+
+        /** The factor by which this host exceeds the {@link ProcessingCost}. */
+        int slowdown = 1;
 
         /**
          * The processes that could observe the last exit of this host's agent. A process qualifies
@@ -160,8 +143,7 @@ final class Simulation {
         final Machine machine;
         final UUID id = new UUID(random.nextLong(), random.nextLong());
         final MemberTable table = new MemberTable(3_600_000, 3_600_000);
-        final NameConflictResolver nameConflict = new NameConflictResolver();
-        final MembershipProtocol protocol;
+        final Inbox inbox;
         final Map<String, State> lastSeenStates = new TreeMap<>();
         final Map<UUID, Long> lastHeardAt = new HashMap<>();
         final Map<UUID, List<Long>> probeTimes = new HashMap<>();
@@ -169,7 +151,9 @@ final class Simulation {
         final List<ProtocolEvent> waiting = new ArrayList<>();
         final Set<Machine> connected = new LinkedHashSet<>();
         boolean frozen;
-        long nextTick = Long.MAX_VALUE;
+        private boolean isListening;
+        private long nextRun = Long.MAX_VALUE;
+        private long busyUntilMicros;
 
         /**
          * The number of protocol events that this process has handled. Tests add this number to
@@ -200,10 +184,8 @@ final class Simulation {
                             State.STARTING,
                             now);
             var nodeRandom = new Random(random.nextLong());
-            protocol =
-                    new MembershipProtocol(
-                            new LocalNode(self, new LocalClock(now), table, nodeRandom),
-                            nameConflict);
+            var policy = new JoinPolicy(retryInterval, 0);
+            inbox = new Inbox(new MembershipProtocol(self, table, policy, nodeRandom, now));
             processes.put(id, this);
         }
 
@@ -211,20 +193,30 @@ final class Simulation {
             return machine.process == this;
         }
 
+        void listen() {
+            isListening = true;
+            inbox.start(now, now + machine.clockOffset).forEach(action -> execute(this, action));
+            take(new ProtocolEvent.CheckName(true));
+        }
+
         void take(ProtocolEvent input) {
             if (!isAlive()) {
                 return;
             }
-            if (frozen) {
-                if (waiting.size() < 5_000) {
-                    waiting.add(input);
-                }
-                return;
+            if (!frozen) {
+                enqueue(input);
+                run();
+            } else if (waiting.size() < 5_000) {
+                waiting.add(input);
             }
-            step(input);
         }
 
-        private void step(ProtocolEvent input) {
+        private void enqueue(ProtocolEvent input) {
+            inbox.add(now, input, () -> onHandled(input));
+        }
+
+        private void onHandled(ProtocolEvent input) {
+            spend(ProcessingCost.of(input));
             UUID from =
                     switch (input) {
                         case ProtocolEvent.Packet packet
@@ -238,48 +230,49 @@ final class Simulation {
                 lastHeardAt.put(from, now);
                 lastHeardAny = now;
             }
-            steps++;
-            for (ProtocolAction output : protocol.step(now, input)) {
-                execute(this, output);
-            }
-            schedule();
         }
 
-        private void schedule() {
-            long wake = Math.max(now, protocol.wakeAt());
-            if (wake < nextTick && isAlive()) {
-                nextTick = wake;
+        private void spend(long micros) {
+            busyUntilMicros = Math.max(busyUntilMicros, 1_000 * now) + micros * machine.slowdown;
+        }
+
+        /** Handles events until none is due or the CPU is busy, and schedules the next call. */
+        private void run() {
+            while (isAlive() && isListening && !frozen) {
+                long wake = Math.max(inbox.wakeAt(), busyUntilMicros / 1_000);
+                if (wake > now) {
+                    runAt(wake);
+                    return;
+                }
+                steps++;
+                for (ProtocolAction action : inbox.processNext(now, now + machine.clockOffset)) {
+                    spend(ProcessingCost.of(action));
+                    execute(this, action);
+                }
+            }
+        }
+
+        private void runAt(long wake) {
+            if (wake < nextRun) {
+                nextRun = wake;
                 at(
                         wake,
                         () -> {
-                            if (nextTick == wake && isAlive() && !frozen) {
-                                nextTick = Long.MAX_VALUE;
-                                tick();
+                            if (nextRun == wake) {
+                                nextRun = Long.MAX_VALUE;
+                                run();
                             }
                         });
             }
         }
 
-        void tick() {
-            if (now >= protocol.wakeAt()) {
-                step(new ProtocolEvent.Tick(now + machine.clockOffset));
-            } else {
-                schedule();
-            }
-        }
-
-        /**
-         * Resumes a frozen process. Like the real event loop, it handles queued messages before the
-         * next tick.
-         */
+        /** Resumes a frozen process, which then reads the data that its sockets have buffered. */
         void resume() {
             frozen = false;
             resumed = now;
-            List<ProtocolEvent> arrived = List.copyOf(waiting);
+            waiting.forEach(this::enqueue);
             waiting.clear();
-            arrived.forEach(this::step);
-            nextTick = Long.MAX_VALUE;
-            tick();
+            run();
         }
     }
 
@@ -344,33 +337,19 @@ final class Simulation {
                 50 + random.nextInt(50),
                 () -> {
                     if (process.isAlive()) {
-                        process.step(new ProtocolEvent.Tick(now + machine.clockOffset));
-                        retryJoin(process);
-                        awaitAcceptance(process);
+                        process.listen();
                     }
                 });
     }
 
-    private void contactSeeds(Process process) {
-        Set<Seed> seeds = new LinkedHashSet<>();
-        for (Machine other : machines.values()) {
-            if (other != process.machine && seeds.size() < MAX_SEEDS) {
-                seeds.add(Seed.joinAddress(other.at));
-            }
-        }
-        process.take(new ProtocolEvent.Seeds(seeds));
-    }
-
-    private void retryJoin(Process process) {
-        if (!process.isAlive()) {
-            return;
-        }
-        contactSeeds(process);
-        in(
-                now - process.joined < INITIAL_JOIN_PERIOD_MILLIS
-                        ? INITIAL_JOIN_INTERVAL_MILLIS
-                        : JOIN_INTERVAL_MILLIS,
-                () -> retryJoin(process));
+    private ProtocolEvent seedsOf(Process process) {
+        return new ProtocolEvent.Seeds(
+                machines.values().stream()
+                        .limit(joinAddresses)
+                        .filter(other -> other != process.machine)
+                        .map(other -> Seed.joinAddress(other.at))
+                        .toList(),
+                false);
     }
 
     void kill(Machine machine) {
@@ -439,14 +418,17 @@ final class Simulation {
 
     void loss(int percent) {
         loss = percent;
+        hadNetworkFault = true;
     }
 
     void blockUdp(boolean blocked) {
         udpBlocked = blocked;
+        hadNetworkFault = true;
     }
 
     void cut(Machine from, Machine to) {
         to.blockedSenders.add(from);
+        hadNetworkFault = true;
     }
 
     /**
@@ -478,7 +460,7 @@ final class Simulation {
         machines.values().forEach(machine -> machine.blockedSenders.clear());
     }
 
-    private boolean canSend(Machine from, Machine to) {
+    boolean canSend(Machine from, Machine to) {
         return from.on && to.on && !to.blockedSenders.contains(from);
     }
 
@@ -537,9 +519,20 @@ final class Simulation {
             case ProtocolAction.Deliver delivered -> {}
             case ProtocolAction.Left _,
                     ProtocolAction.Announced _,
-                    ProtocolAction.HeartbeatsMissing _,
                     ProtocolAction.JoinResponse _,
                     ProtocolAction.WrongDatacenter _ -> {}
+            case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) -> {
+                if (neighbor != null && !hadNetworkFault) {
+                    violation(
+                            process.machine
+                                    + " reports that UDP from "
+                                    + neighbor.name()
+                                    + " is blocked");
+                }
+            }
+            case ProtocolAction.FindSeeds _ -> in(1, () -> process.take(seedsOf(process)));
+            case ProtocolAction.NameChecked _ ->
+                    in(random.nextInt(50), () -> process.take(new ProtocolEvent.Started()));
             case ProtocolAction.Changed changed -> checkDetections(process);
             case ProtocolAction.GiveUp giveUp -> {
                 addTrace(process.machine + " gives up: " + giveUp.reason());
@@ -602,7 +595,11 @@ final class Simulation {
         Process receiver = machine.process;
         if (receiver == null) {
             if (canSend(from.machine, machine) && canSend(machine, from.machine) && !isLost()) {
-                in(2 * latency(), () -> from.take(new ProtocolEvent.Refused(to)));
+                in(2 * latency(), () -> from.take(new ProtocolEvent.ConnectFailed(to, true)));
+            } else {
+                in(
+                        CONNECT_TIMEOUT_MILLIS,
+                        () -> from.take(new ProtocolEvent.ConnectFailed(to, false)));
             }
             return;
         }
@@ -626,15 +623,6 @@ final class Simulation {
         to.take(message);
     }
 
-    private void awaitAcceptance(Process process) {
-        if (process.isAlive() && !process.nameConflict.canProceed(now, true, process.joined)) {
-            in(50, () -> awaitAcceptance(process));
-        } else if (process.isAlive()) {
-            process.take(new ProtocolEvent.Started());
-            contactSeeds(process);
-        }
-    }
-
     // The following methods check the invariants of the protocol.
 
     /**
@@ -652,97 +640,9 @@ final class Simulation {
             Process process = processes.get(member.process());
             detections.add(new FailureDetection(time(), observer.machine, member.name()));
             if (process != null && process.isAlive() && !process.frozen && !process.machine.left) {
-                checkDetection(observer, process);
+                new DetectionChecker(this).check(observer, process);
             }
         }
-    }
-
-    /**
-     * Checks an observer's decision to mark a running process, the subject, as failed. Records a
-     * violation if the observer heard from the subject recently over a working link, or if most
-     * other nodes can reach the subject. The method body explains the exceptions.
-     */
-    private void checkDetection(Process observer, Process subject) {
-        Long last = observer.lastHeardAt.get(subject.id);
-        if (last == null) {
-            // The observer has never heard from the subject, so it relied on another member's
-            // failure report. The subject will refute that report.
-            return;
-        }
-        // During packet loss, TCP retransmissions delay a refutation. Allow for that delay only if
-        // the observer is a client agent that has recently resumed from a pause. Such an agent is
-        // still processing outdated reports.
-        boolean isCatchingUp =
-                loss > 0
-                        && !observer.machine.isServer
-                        && observer.resumed > observer.joined
-                        && now - observer.resumed < MAX_TCP_TIMEOUT_MILLIS;
-        long refutationDelay = isCatchingUp ? MAX_TCP_TIMEOUT_MILLIS : REFUTATION_DELAY_MILLIS;
-        if (now - Math.max(subject.resumed, healedAt) < refutationDelay) {
-            // The node that was marked as failed has just resumed, or the network has just healed.
-            // That node's refutation may therefore still be in transit.
-            return;
-        }
-        long silent = now - last;
-        String description =
-                "%s marked live node %s as failed, %d ms after its last message"
-                        .formatted(observer.machine, subject.machine, silent);
-        // A recent message alone does not prove that the subject is reachable, because the message
-        // may have been queued while the observer was frozen. Therefore also check that the link
-        // works in both directions.
-        if (silent < RECENT_CONTACT_MILLIS
-                && canSend(subject.machine, observer.machine)
-                && canSend(observer.machine, subject.machine)) {
-            violation(description);
-            return;
-        }
-        if (now - observer.lastHeardAny > ISOLATION_THRESHOLD_MILLIS && isDeaf(observer.machine)) {
-            return;
-        }
-        // Count the other nodes that can reach both the subject and the observer. Skip nodes that
-        // have just started, because the observer does not know them yet. Also skip nodes that have
-        // just resumed, because they have not responded yet.
-        int reachingCount = 0;
-        int all = 0;
-        for (Machine machine : machines.values()) {
-            Process other = machine.process;
-            if (other != null
-                    && other != subject
-                    && !other.frozen
-                    && other != observer
-                    && now - other.joined > RECENT_CONTACT_MILLIS
-                    && now - other.resumed > RECENT_CONTACT_MILLIS) {
-                all++;
-                boolean reaches =
-                        now - other.lastHeardAt.getOrDefault(subject.id, 0L) < RECENT_CONTACT_MILLIS
-                                && canSend(subject.machine, machine)
-                                && canSend(machine, subject.machine)
-                                && canSend(machine, observer.machine)
-                                && canSend(observer.machine, machine);
-                reachingCount += reaches ? 1 : 0;
-            }
-        }
-        long probeCount =
-                observer.probeTimes.getOrDefault(subject.id, List.of()).stream()
-                        .filter(when -> now - when < 2_000)
-                        .count();
-        boolean badLuck = loss > 0 && probeCount >= MIN_UNANSWERED_PROBES;
-        // Indirect probes are not possible without UDP.
-        boolean cutOff =
-                udpBlocked
-                        && !(canSend(subject.machine, observer.machine)
-                                && canSend(observer.machine, subject.machine));
-        if (2 * reachingCount > all && !badLuck && !cutOff) {
-            violation(
-                    "%s; %d of %d other nodes can reach it"
-                            .formatted(description, reachingCount, all));
-        }
-    }
-
-    private boolean isDeaf(Machine observer) {
-        return machines.values().stream()
-                .noneMatch(other ->
-                        other != observer && other.isResponsive() && canSend(other, observer));
     }
 
     /**

@@ -51,25 +51,30 @@ class RetryJoinTest {
                 SELF::equals);
     }
 
+    private static List<InetSocketAddress> addresses(RetryJoin retryJoin) {
+        return retryJoin.find().seeds().stream().map(Seed::address).toList();
+    }
+
     @Test
     void resolvesAllAddressesOfNameOnEveryAttempt() {
         RetryJoin retryJoin = seeds("servers.example", "gone.example:9301");
-        assertThat(retryJoin.addresses()).isEmpty();
+        assertThat(addresses(retryJoin)).isEmpty();
         names.put("servers.example", List.of("10.0.0.1", "10.0.0.2", "10.0.0.3"));
-        assertThat(retryJoin.addresses())
+        assertThat(addresses(retryJoin))
                 .as("the local address is excluded")
                 .containsExactly(address("10.0.0.2", 8301), address("10.0.0.3", 8301));
         names.put("servers.example", List.of("10.0.0.7"));
         names.put("gone.example", List.of("10.0.0.8"));
-        assertThat(retryJoin.addresses())
+        assertThat(addresses(retryJoin))
                 .containsExactly(address("10.0.0.7", 8301), address("10.0.0.8", 9301));
     }
 
     @Test
     void findsOwnAddressAmongJoinAddresses() {
         names.put("servers.example", List.of("10.0.0.2", "10.0.0.1"));
-        assertThat(seeds("servers.example").includesSelf()).isTrue();
-        assertThat(seeds("10.0.0.2", "10.0.0.1:9301", "gone.example").includesSelf()).isFalse();
+        assertThat(seeds("servers.example").find().includesSelf()).isTrue();
+        assertThat(seeds("10.0.0.2", "10.0.0.1:9301", "gone.example").find().includesSelf())
+                .isFalse();
     }
 
     @Test
@@ -88,7 +93,7 @@ class RetryJoinTest {
         RetryJoin seeds = seeds();
         seeds.forget();
         assertThat(seeds.remember(List.of(TestRecords.member("n2", "10.0.0.2", 8301)))).isFalse();
-        assertThat(seeds.seeds()).isEmpty();
+        assertThat(seeds.find().seeds()).isEmpty();
     }
 
     @Test
@@ -103,8 +108,9 @@ class RetryJoinTest {
         first.write();
         RetryJoin second = seeds();
         assertThat(second.hasOthers()).isTrue();
-        assertThat(second.seeds()).containsExactly(new Seed(address("10.0.0.2", 8301), "id-n2"));
-        assertThat(seeds("10.0.0.2").seeds())
+        assertThat(second.find().seeds())
+                .containsExactly(new Seed(address("10.0.0.2", 8301), "id-n2"));
+        assertThat(seeds("10.0.0.2").find().seeds())
                 .as("a join address accepts any node")
                 .containsExactly(Seed.joinAddress(address("10.0.0.2", 8301)));
         assertThat(second.incarnation()).isGreaterThan(first.incarnation());
@@ -121,6 +127,6 @@ class RetryJoinTest {
     void ignoresCorruptMemberFile() throws Exception {
         names.put("n", List.of("10.0.0.9"));
         Files.writeString(directory.resolve("m.json"), "{");
-        assertThat(seeds("n").addresses()).containsExactly(address("10.0.0.9", 8301));
+        assertThat(addresses(seeds("n"))).containsExactly(address("10.0.0.9", 8301));
     }
 }

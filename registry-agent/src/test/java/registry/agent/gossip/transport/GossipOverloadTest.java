@@ -9,6 +9,7 @@ import static registry.agent.gossip.TestNode.freePort;
 import static registry.agent.gossip.TestNode.node;
 
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
@@ -24,10 +25,8 @@ import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.member.TestRecords;
 import registry.agent.gossip.protocol.Datagram;
 import registry.agent.gossip.protocol.Datagram.Kind;
-import registry.agent.gossip.protocol.LocalClock;
-import registry.agent.gossip.protocol.LocalNode;
+import registry.agent.gossip.protocol.JoinPolicy;
 import registry.agent.gossip.protocol.MembershipProtocol;
-import registry.agent.gossip.protocol.NameConflictResolver;
 import registry.agent.gossip.protocol.ProtocolAction;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.rpc.membership.MembershipView.State;
@@ -60,17 +59,14 @@ class GossipOverloadTest {
 
         var table = new MemberTable(Long.MAX_VALUE, Long.MAX_VALUE);
         table.merge(neighbor, 0);
-        var local =
-                new LocalNode(
+        var protocol =
+                new MembershipProtocol(
                         busy.withState(State.STARTING, 0),
-                        new LocalClock(GossipEventLoop.now()),
                         table,
-                        new Random(1));
-        var loop =
-                new GossipEventLoop(
-                        busyConfig,
-                        new MembershipProtocol(local, new NameConflictResolver()),
-                        this::handleSlowly);
+                        new JoinPolicy(Duration.ofSeconds(30), 0),
+                        new Random(1),
+                        GossipEventLoop.now());
+        var loop = new GossipEventLoop(busyConfig, protocol, this::handleSlowly);
         // Queue everything before the loop starts, so that all events are in its first batch.
         loop.accept(new ProtocolEvent.Started());
         for (int n = 0; n < BACKLOG_EVENTS; n++) {

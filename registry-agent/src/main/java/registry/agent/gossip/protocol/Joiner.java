@@ -1,0 +1,208 @@
+package registry.agent.gossip.protocol;
+
+import java.net.InetSocketAddress;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import registry.agent.gossip.member.MemberRecord;
+import registry.rpc.membership.MembershipView.State;
+
+/**
+ * The part of {@link MembershipProtocol} that decides when to contact the seeds. It keeps doing so
+ * after the node has joined, because a seed may be on the other side of a partition.
+ *
+ * <ol>
+ *   <li>Each seed has a backoff, which starts at one second and doubles with every attempt. Seeds
+ *       that are due are contacted one at a time, and those that are already known are skipped.
+ *   <li>A request is pending until the seed responds or the connection fails. A pending request is
+ *       probably in the queue of a busy node, so it is repeated cheaply: a short {@code
+ *       retry_interval} does not limit the backoff, and the member table is not requested again.
+ *   <li>The backoff is at most eight seconds while this node is isolated, so that it finds
+ *       replacement servers quickly.
+ * </ol>
+ *
+ * <p>The list of seeds is refreshed with the same backoff, because host names may resolve to new
+ * addresses. All times are in milliseconds on the {@link LocalClock}. This class is not
+ * thread-safe.
+ */
+final class Joiner {
+    /** Short, because agents often start together and the first attempt then fails. */
+    private static final long INITIAL_BACKOFF_MILLIS = 1_000;
+
+    private static final long MAX_ISOLATED_BACKOFF_MILLIS = 8_000;
+
+    /** The minimum time between two requests. A seed usually responds within this time. */
+    private static final long REQUEST_INTERVAL_MILLIS = 300;
+
+    private static final long LONG_AGO = Long.MIN_VALUE / 2;
+
+    private final LocalNode node;
+    private final LocalClock clock;
+    private final Dissemination dissemination;
+    private final long retryIntervalMillis;
+    private final Backoff lookup = new Backoff();
+    private Map<Seed, Backoff> seeds = Map.of();
+    private long lastRequestAt = LONG_AGO;
+    private long wakeAt;
+
+    private final class Backoff {
+        private long lastAttemptAt = LONG_AGO;
+        private long millis;
+        private boolean isPending;
+
+        void onAttempt() {
+            long limit = Math.max(retryIntervalMillis, MAX_ISOLATED_BACKOFF_MILLIS);
+            lastAttemptAt = clock.now();
+            isPending = true;
+            millis = Math.clamp(2 * millis, INITIAL_BACKOFF_MILLIS, limit);
+        }
+
+        void onOutcome() {
+            isPending = false;
+            millis = Math.min(millis, retryIntervalMillis);
+        }
+
+        long dueAt(boolean isIsolated) {
+            return lastAttemptAt
+                    + (isIsolated ? Math.min(millis, MAX_ISOLATED_BACKOFF_MILLIS) : millis);
+        }
+    }
+
+    Joiner(LocalNode node, Dissemination dissemination, JoinPolicy policy) {
+        this.node = node;
+        this.clock = node.clock;
+        this.dissemination = dissemination;
+        retryIntervalMillis = Math.max(policy.retryInterval().toMillis(), REQUEST_INTERVAL_MILLIS);
+        wakeAt = clock.now();
+    }
+
+    /** Returns the deadline for the next call to {@link #tick}. */
+    long wakeAt() {
+        return wakeAt;
+    }
+
+    /** Replaces the seeds. A seed that was already listed keeps its backoff. */
+    void setSeeds(Collection<Seed> found) {
+        Map<Seed, Backoff> next = new LinkedHashMap<>();
+        // The random order spreads the requests of many nodes over the seeds.
+        for (Seed seed : node.sample(found.size(), found, any -> true)) {
+            next.put(seed, seeds.getOrDefault(seed, new Backoff()));
+        }
+        seeds = next;
+        wake();
+    }
+
+    /**
+     * Makes all seeds due once this node has started. Nodes that were starting at the same time
+     * have not stored each other's records.
+     */
+    void onStarted() {
+        lookup.lastAttemptAt = LONG_AGO;
+        seeds.values().forEach(backoff -> backoff.lastAttemptAt = LONG_AGO);
+        lastRequestAt = LONG_AGO;
+        wake();
+    }
+
+    /** Records that the node at a join address has responded. */
+    void onResponse(String joinAddress) {
+        onOutcome(seed -> seed.addressText().equals(joinAddress));
+    }
+
+    /** Records that the connection to an address was lost or could not be opened. */
+    void onDisconnected(InetSocketAddress address) {
+        onOutcome(seed -> seed.address().equals(address));
+    }
+
+    private void onOutcome(Predicate<Seed> filter) {
+        seeds.forEach((seed, backoff) -> {
+            if (filter.test(seed)) {
+                backoff.onOutcome();
+                wake();
+            }
+        });
+    }
+
+    private void wake() {
+        wakeAt = Math.min(wakeAt, clock.now());
+    }
+
+    /** Contacts the seeds that an operator has named, regardless of their backoff. */
+    void joinNow(List<Seed> requested) {
+        requested.stream()
+                .filter(seed -> !isKnown(seed))
+                .forEach(seed -> dissemination.contact(seed, isAlone()));
+    }
+
+    void tick() {
+        long now = clock.now();
+        if (now < wakeAt) {
+            return;
+        }
+        boolean isIsolated = isIsolated();
+        if (now >= lookup.dueAt(isIsolated)) {
+            lookup.onAttempt();
+            lookup.onOutcome();
+            node.emit(new ProtocolAction.FindSeeds());
+        }
+        contactNextSeed(isIsolated);
+        long nextRequestAt = ProbeTarget.NEVER;
+        for (Backoff backoff : seeds.values()) {
+            nextRequestAt = Math.min(nextRequestAt, backoff.dueAt(isIsolated));
+        }
+        nextRequestAt = Math.max(nextRequestAt, lastRequestAt + REQUEST_INTERVAL_MILLIS);
+        // Wake up in time even if this node becomes isolated meanwhile.
+        wakeAt = Math.min(now + MAX_ISOLATED_BACKOFF_MILLIS, lookup.dueAt(isIsolated));
+        wakeAt = Math.min(wakeAt, nextRequestAt);
+    }
+
+    private void contactNextSeed(boolean isIsolated) {
+        long now = clock.now();
+        if (now < lastRequestAt + REQUEST_INTERVAL_MILLIS) {
+            return;
+        }
+        List<Map.Entry<Seed, Backoff>> due =
+                seeds.entrySet().stream()
+                        .filter(entry -> now >= entry.getValue().dueAt(isIsolated))
+                        .sorted(Comparator.comparingLong(entry -> entry.getValue().lastAttemptAt))
+                        .toList();
+        for (Map.Entry<Seed, Backoff> entry : due) {
+            Backoff backoff = entry.getValue();
+            boolean wantsTable = !backoff.isPending && isAlone();
+            backoff.onAttempt();
+            if (!isKnown(entry.getKey())) {
+                lastRequestAt = now;
+                dissemination.contact(entry.getKey(), wantsTable);
+                return;
+            }
+            // A skipped seed counts as an attempt. Otherwise, all nodes would contact an overloaded
+            // server at the moment when they mark it as failed.
+            backoff.onOutcome();
+        }
+    }
+
+    /**
+     * Returns whether a seed is a live member, or a failed member that {@link MembershipProtocol}
+     * and the other nodes already try to reconnect to.
+     */
+    private boolean isKnown(Seed seed) {
+        MemberRecord member = node.table.findAt(seed.address()).orElse(null);
+        return member != null
+                && (member.isLive()
+                        || member.state() == State.FAILED
+                                && member.id().equals(seed.nodeId())
+                                && !isAlone());
+    }
+
+    private boolean isAlone() {
+        return node.table.liveExcept(node.id()).isEmpty();
+    }
+
+    /** Returns whether this node is alone, or is a client agent that knows no live server. */
+    private boolean isIsolated() {
+        return node.table.liveExcept(node.id()).stream()
+                .noneMatch(member -> member.server() || node.record().server());
+    }
+}
