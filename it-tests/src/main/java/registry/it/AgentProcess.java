@@ -1,8 +1,5 @@
 package registry.it;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URI;
@@ -10,15 +7,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
+import registry.common.harness.CleanupReaper;
+import registry.common.harness.LoggedProcess;
+import registry.common.os.DurableFiles;
 
 /**
  * An agent that is launched from the packaged distribution as a separate process, with its own
@@ -31,16 +29,14 @@ public final class AgentProcess implements AutoCloseable {
     private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
-    private static final int TAIL_LINES = 60;
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final Builder setup;
     private final Path directory;
     private final Path dataDir;
     private final Path configFile;
-    private final Path log;
+    private final LoggedProcess process;
     private final RegistryClient client;
-    private @Nullable Process process;
     private boolean exitExpected;
 
     /** A builder for an agent's configuration and command line. See {@link #agent}. */
@@ -181,14 +177,13 @@ public final class AgentProcess implements AutoCloseable {
             CleanupReaper.deleteOnExit(directory);
             dataDir = setup.dataDir == null ? directory.resolve("data") : setup.dataDir;
             configFile = directory.resolve("agent.json");
-            log = directory.resolve("agent.log");
+            process = new LoggedProcess(directory.resolve("agent.log"));
             int[] ports = setup.ports.length == 5 ? setup.ports : Ports.free(5);
             setup.config.putIfAbsent("data_dir", dataDir.toString());
             setup.config.putIfAbsent("ports", portKeys(ports));
             Files.writeString(
                     configFile,
                     JSON.writerWithDefaultPrettyPrinter().writeValueAsString(setup.config));
-            Files.createFile(log);
             URI local = URI.create("http://127.0.0.1:" + ports[0]);
             client = new RegistryClient(setup.api == null ? local : setup.api, setup.token);
         } catch (IOException e) {
@@ -246,26 +241,18 @@ public final class AgentProcess implements AutoCloseable {
      * @throws IllegalStateException if the process is already running
      */
     public Process spawn() {
-        if (isAlive()) {
-            throw new IllegalStateException("agent is already running with PID " + pid());
-        }
         var command = new ArrayList<>(setup.prefix);
         command.addAll(
                 List.of(setup.command.toString(), "agent", "-config-file", configFile.toString()));
         command.addAll(setup.arguments);
-        var builder =
-                new ProcessBuilder(command)
-                        .redirectErrorStream(true)
-                        .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
+        var builder = new ProcessBuilder(command);
         Launcher.removeConsulVariables(builder);
         builder.environment()
                 .put("REGISTRY_JAVA_OPTS", System.getProperty("registry.javaOptions", ""));
         builder.environment().putAll(setup.environment);
         try {
-            Process started = builder.start();
-            process = started;
+            Process started = process.start(builder);
             exitExpected = false;
-            CleanupReaper.killOnExit(started);
             return started;
         } catch (IOException e) {
             throw new IllegalStateException("failed to start " + command, e);
@@ -323,7 +310,7 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     public boolean isAlive() {
-        return process != null && process.isAlive();
+        return process.isAlive();
     }
 
     /**
@@ -331,7 +318,7 @@ public final class AgentProcess implements AutoCloseable {
      * the running process with {@link #kill} or has called {@link #awaitExit}.
      */
     public boolean exitedUnexpectedly() {
-        return process != null && !process.isAlive() && !exitExpected;
+        return process.hasExited() && !exitExpected;
     }
 
     /**
@@ -340,10 +327,7 @@ public final class AgentProcess implements AutoCloseable {
      * @throws IllegalStateException if the agent has never been started
      */
     public Process process() {
-        if (process == null) {
-            throw new IllegalStateException("agent has not been started");
-        }
-        return process;
+        return process.current();
     }
 
     public long pid() {
@@ -369,34 +353,14 @@ public final class AgentProcess implements AutoCloseable {
      * stopped.
      */
     public void signal(String name) {
-        Launcher.Result result =
-                Launcher.run(List.of("kill", "-" + name, Long.toString(pid())), Map.of(), "");
-        if (result.exit() != 0) {
-            throw new IllegalStateException("kill -" + name + ": " + result.err());
+        try {
+            process.signal(name);
+        } catch (IOException e) {
+            throw new IllegalStateException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted while sending SIG" + name, e);
         }
-        if (name.equals("STOP")) {
-            Awaitility.await()
-                    .pollDelay(Duration.ZERO)
-                    .pollInterval(Duration.ofMillis(1))
-                    .atMost(EXIT_TIMEOUT)
-                    .until(this::isStopped);
-        }
-    }
-
-    /**
-     * Returns whether all threads are stopped. The kernel stops them one by one, so some may still
-     * be running when kill(2) returns.
-     */
-    private boolean isStopped() throws IOException {
-        try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid() + "/task"))) {
-            for (Path thread : threads.toList()) {
-                String stat = Files.readString(thread.resolve("stat"), ISO_8859_1);
-                if (!stat.startsWith("T", stat.lastIndexOf(')') + 2)) {
-                    return false;
-                }
-            }
-        }
-        return true;
     }
 
     /**
@@ -452,21 +416,12 @@ public final class AgentProcess implements AutoCloseable {
 
     /** Returns the combined standard output and standard error of all runs of this agent. */
     public String log() {
-        try {
-            return new String(Files.readAllBytes(log), UTF_8);
-        } catch (IOException e) {
-            throw new IllegalStateException("failed to read " + log, e);
-        }
+        return process.log();
     }
 
     /** Returns the last lines of the {@link #log}, for use in a failure message. */
     public String logTail() {
-        List<String> lines = log().lines().toList();
-        return "--- last lines of "
-                + log
-                + ":\n"
-                + String.join(
-                        "\n", lines.subList(Math.max(0, lines.size() - TAIL_LINES), lines.size()));
+        return process.logTail();
     }
 
     /** Kills the process if it is running, and removes the temporary files. */
@@ -491,10 +446,8 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     private static void deleteRecursively(Path root) {
-        try (Stream<Path> files = Files.walk(root)) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.deleteIfExists(file);
-            }
+        try {
+            DurableFiles.deleteTree(root);
         } catch (IOException e) {
             throw new IllegalStateException("failed to delete " + root, e);
         }

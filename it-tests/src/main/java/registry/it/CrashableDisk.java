@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import registry.common.harness.CleanupReaper;
 
 /**
  * An ext4 file system in an image file, for simulating power loss. Data that was written but not

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import registry.common.harness.CleanupReaper;
 
 /**
  * A pair of TAP devices that adds latency: a frame written to one device is delivered to the other

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import registry.common.harness.CleanupReaper;
 
 /**
  * An adjustable wall clock for a child process. A test can move the clock forward or backward while

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import registry.common.harness.CleanupReaper;
 
 /**
  * Utilities for running the commands of the unpacked distribution. The system property {@code

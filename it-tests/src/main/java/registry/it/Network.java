@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import registry.common.harness.CleanupReaper;
 
 /**
  * A virtual network with one namespace per node. The namespaces are connected by a bridge and

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.common.harness.CleanupReaper;
 
 /**
  * Replays several hundred calls that were recorded from Consul 1.9.8, and compares the registry's

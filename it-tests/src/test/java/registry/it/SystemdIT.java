@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.common.harness.CleanupReaper;
 
 /**
  * Tests that an agent sends the expected notifications to systemd and writes no secrets to its log.

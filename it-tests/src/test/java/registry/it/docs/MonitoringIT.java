@@ -24,9 +24,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
+import registry.common.harness.CleanupReaper;
 import registry.it.AgentProcess;
 import registry.it.Certificates;
-import registry.it.CleanupReaper;
 import registry.it.Launcher;
 import registry.it.Ports;
 

@@ -1,9 +1,8 @@
-package registry.it;
+package registry.common.harness;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
-import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -24,12 +23,12 @@ public final class CleanupReaper {
     private static final String SCRIPT =
             """
             trap '' INT TERM HUP
-            PATH=/usr/sbin:/sbin:/usr/bin:/bin
+            PATH=/usr/sbin:/sbin:/usr/bin:/bin:$PATH
             todo=$(tac)
             eval "$todo"
             """;
 
-    private static @Nullable OutputStream commands;
+    private static @Nullable Process reaper;
 
     private CleanupReaper() {}
 
@@ -37,21 +36,52 @@ public final class CleanupReaper {
      * Registers a one-line shell command to run on exit. The command runs even if the resource has
      * already been released, so it must be idempotent.
      */
-    static synchronized void runOnExit(String line) {
+    public static synchronized void runOnExit(String line) {
+        if (line.contains("\n")) {
+            throw new IllegalArgumentException("a cleanup command must be a single line: " + line);
+        }
         try {
-            if (commands == null) {
-                commands =
+            if (reaper == null) {
+                reaper =
                         new ProcessBuilder("setsid", "sh", "-c", SCRIPT)
                                 .redirectOutput(Redirect.DISCARD)
                                 .redirectError(Redirect.DISCARD)
-                                .start()
-                                .getOutputStream();
+                                .start();
             }
-            commands.write((line + "\n").getBytes(UTF_8));
-            commands.flush();
+            reaper.getOutputStream().write((line + "\n").getBytes(UTF_8));
+            reaper.getOutputStream().flush();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** Runs the registered commands now, and blocks until they have finished. */
+    public static synchronized void runNow() throws IOException, InterruptedException {
+        if (reaper != null) {
+            reaper.getOutputStream().close();
+            reaper.waitFor();
+            reaper = null;
+        }
+    }
+
+    /**
+     * Runs the registered commands and exits with status 0. Other threads cannot register commands
+     * in between.
+     */
+    public static synchronized void runNowAndExit() throws IOException, InterruptedException {
+        runNow();
+        System.exit(0);
+    }
+
+    /**
+     * Kills all processes that have an environment variable when this JVM exits. This includes
+     * descendants that have inherited the variable.
+     */
+    public static void killAllOnExit(String variable, String value) {
+        runOnExit(
+                ("while pids=$(grep -Fxzls %s /proc/[0-9]*/environ | cut -d / -f 3) && [ \"$pids\" ]; "
+                                + "do kill -9 $pids; sleep 0.02; done")
+                        .formatted(quote(variable + "=" + value)));
     }
 
     /** Kills the process when this JVM exits, unless another process has reused the PID. */
@@ -66,15 +96,19 @@ public final class CleanupReaper {
     }
 
     /** Deletes the file or directory when this JVM exits. The path must be unique to this JVM. */
-    static void deleteOnExit(Path path) {
-        runOnExit("rm -rf --one-file-system '" + path + "'");
+    public static void deleteOnExit(Path path) {
+        runOnExit("rm -rf --one-file-system " + quote(path.toString()));
+    }
+
+    private static String quote(String word) {
+        return "'" + word.replace("'", "'\\''") + "'";
     }
 
     /**
      * Returns the start time of a process in clock ticks since boot, or {@code "-"} if the process
      * has exited.
      */
-    static String startTime(long pid) {
+    public static String startTime(long pid) {
         try {
             String stat = Files.readString(Path.of("/proc/" + pid + "/stat"));
             return stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[19];
