@@ -152,8 +152,7 @@ dist: $(RUNTIME_STAMP) ## build tarballs in target/dist, with and without a Java
 	@sh dev/tarball.sh $(HOME_DIR) $(RUNTIME_DIR)
 
 install-test-kit: dist ## install the test cluster library for Java applications in the local Maven repository
-	@$(MVN) -pl test-kit package -Dmaven.test.skip=true $(NO_UNIT_TESTS)
-	@sh dev/test-kit.sh
+	@sh dev/test-kit.sh $(MAVEN_ARGS) $(NO_UNIT_TESTS)
 
 packages: $(RUNTIME_STAMP) ## build .deb and .rpm packages in target/packages
 	@echo "building the packages (about two minutes)"

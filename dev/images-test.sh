@@ -100,6 +100,18 @@ test_root_without_capabilities() {
     [[ $output == *"start the container with --user 100:1000"* ]] || fail "unexpected error: $output"
 }
 
+test_test_cluster() {
+    local cluster
+    coproc CLUSTER {
+        "${docker[@]}" run --interactive --rm --name "$name" --publish 127.0.0.1:18500-18508:18500-18508 \
+            registry-agent test-cluster -servers=1 -listen=0.0.0.0 -port=18500
+    }
+    read -r cluster <&"${CLUSTER[0]}"
+    curl -fsS -o /dev/null -H "Authorization: Bearer $(jq -r .secret <<<"$cluster")" -d '{"agents": ["c1"]}' \
+        "$(jq -r .control <<<"$cluster")/v1/wipe"
+    await true curl -s -X PUT "$(jq -r .agents.c1.http <<<"$cluster")/v1/kv/color"
+}
+
 # Prints the backends that respond to ten requests through HAProxy, and the errors of failed requests.
 responding_backends() {
     for _ in {1..10}; do
@@ -131,7 +143,7 @@ test_compose() {
     await 2 passing_instances
 }
 
-(($#)) || set -- default_command data_dir_owned_by_root privileged_port read_only_with_any_user root_without_capabilities compose
+(($#)) || set -- default_command data_dir_owned_by_root privileged_port read_only_with_any_user root_without_capabilities test_cluster compose
 for test; do
     "test_$test"
     remove_agent

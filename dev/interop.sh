@@ -304,6 +304,9 @@ client() {
         go)
             program=$(conda go) || { missing "$1"; return; }
             report "$1" env PATH="$HERE/target/registry/bin:$PATH" GOCACHE="$WORK/go" bash "$CLIENTS/go.sh" "$program" "$RUN" ;;
+        node)
+            command -v node >/dev/null || { missing "$1"; return; }
+            report "$1" env PATH="$HERE/target/registry/bin:$PATH" bash "$CLIENTS/node.sh" "$RUN" ;;
         testutil)
             program=$(conda go) && files=$(consul_sdk) && libraries=$(go_libraries github-hashicorp-go-{cleanhttp,hclog,uuid,version} \
                 github-pkg-errors github-stretchr-testify github-davecgh-go-spew github-pmezard-go-difflib gopkg-yaml.v3 \
@@ -350,7 +353,7 @@ client() {
     esac
 }
 
-ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent datacenters consul vault nomad nomad-identity terraform go testutil dnsmasq unbound haproxy ansible patroni"
+ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent datacenters consul vault nomad nomad-identity terraform go node testutil dnsmasq unbound haproxy ansible patroni"
 # The clients that need a program from conda-forge.
 CONDA="datacenters consul vault nomad nomad-identity terraform go testutil"
 REQUESTS="python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna"

@@ -21,6 +21,12 @@
       <artifactId>registry-common</artifactId>
     </dependency>
     <dependency>
+      <groupId>registry</groupId>
+      <artifactId>test-kit</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>

@@ -27,6 +27,7 @@ const sections = {
       'Forward DNS': 'guides/dns-forwarding',
       'Locks and watches': 'guides/locks-and-watches',
       'Test your application': 'guides/testing',
+      'Test failure handling': 'guides/test-failure-handling',
     },
     'HAProxy': {
       'Set up HAProxy': 'guides/haproxy-setup',

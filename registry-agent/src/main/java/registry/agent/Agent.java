@@ -245,6 +245,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         // an agent that fails during startup for one that has restarted.
         cluster.membership.announce();
         local.startSync();
+        TestCommandReader.startInTestCluster(cluster);
         log.info(
                 "agent started: node={} data_dir={}",
                 config.node().name(),

@@ -26,5 +26,6 @@ class ArchitectureTest {
                                     "javax..",
                                     "registry..",
                                     "com.fasterxml.jackson..",
+                                    "com.sun.net.httpserver..",
                                     "org.jspecify.."));
 }

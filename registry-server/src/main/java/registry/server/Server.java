@@ -33,6 +33,7 @@ import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.GuardedOp;
 import registry.server.fsm.LogProposer;
+import registry.server.kv.KvOp;
 import registry.server.leader.LeaderLoop;
 import registry.server.leader.MemoryAdmissionControl;
 import registry.server.leader.RepeatedTagsLimit;
@@ -183,6 +184,11 @@ public final class Server implements ServerClient, AutoCloseable {
     /** Returns a client whose requests this server handles locally, with every permission. */
     public ServerClient privilegedClient() {
         return request -> call(request.with(Credential.ServerAuthority.INSTANCE));
+    }
+
+    /** Ends all lock-delays. Only {@code test-cluster} uses this method; no route leads to it. */
+    public void clearLockDelays() {
+        context.internalProposer().propose(new KvOp.ClearLockDelays());
     }
 
     EndpointRegistry handlers() {

@@ -6,10 +6,11 @@ import java.net.JarURLConnection;
 import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Locale;
 
 /**
- * Locates the {@code registry} command. The test kit's jar contains the registry distribution as a
- * tarball.
+ * Locates the {@code registry} command. The test kit's jar contains the registry distribution as
+ * one tarball per platform.
  */
 final class RegistryBinary {
     /**
@@ -35,17 +36,26 @@ final class RegistryBinary {
     }
 
     private static String unpacked() throws IOException, InterruptedException {
-        URL tarball = RegistryBinary.class.getResource("registry.tar.gz");
+        String platform =
+                System.getProperty("os.name").toLowerCase(Locale.ROOT)
+                        + "-"
+                        + System.getProperty("os.arch").replace("amd64", "x86_64");
+        URL tarball = RegistryBinary.class.getResource("registry-" + platform + ".tar.gz");
         if (tarball == null) {
             throw new IOException(
-                    "this jar does not contain the registry distribution; build it with "
-                            + "make install-test-kit");
+                    "this library does not contain registry for "
+                            + platform
+                            + "; set the system property registry.home to an installation, or run "
+                            + "the container image with TestCluster.ofCommand");
         }
         String cache = System.getenv("XDG_CACHE_HOME");
         // The checksum gives each build its own directory.
         long checksum = ((JarURLConnection) tarball.openConnection()).getJarEntry().getCrc();
         Path directory =
-                Path.of(cache == null ? System.getProperty("user.home") + "/.cache" : cache)
+                Path.of(
+                                cache == null || cache.isEmpty()
+                                        ? System.getProperty("user.home") + "/.cache"
+                                        : cache)
                         .resolve("registry/%08x".formatted(checksum));
         if (!Files.exists(directory)) {
             var command = new ProcessBuilder("sh", "-c", UNPACK, directory.toString());

@@ -2,244 +2,292 @@ package registry.test;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.io.InputStream;
-import java.lang.ProcessBuilder.Redirect;
+import java.io.PrintStream;
 import java.net.URI;
-import java.net.URLConnection;
+import java.net.URLEncoder;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.TreeMap;
-import java.util.concurrent.Callable;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import org.junit.jupiter.api.extension.AfterAllCallback;
-import org.junit.jupiter.api.extension.BeforeAllCallback;
-import org.junit.jupiter.api.extension.ExtensionContext;
-import org.junit.jupiter.api.extension.ParameterContext;
-import org.junit.jupiter.api.extension.ParameterResolver;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A JUnit extension that runs a cluster for the tests of a class. The servers are named s1, s2 and
- * so on, and the first client agent is c1.
+ * A cluster of real agent processes. The servers are named s1, s2 and so on, and the client agents
+ * c1, c2 and so on. This class needs no test framework; for JUnit, use {@link
+ * TestClusterExtension}.
  *
  * <pre>{@code
- * @RegisterExtension static final TestCluster cluster = TestCluster.of(3);
+ * try (TestCluster cluster = TestCluster.of(3).start()) {
+ *     cluster.putKey("config/color", "blue");
+ *     cluster.awaitLeader().isolate();
+ * }
  * }</pre>
  *
- * <p>A test method parameter of type {@link URI} receives the address of the HTTP API of c1, or of
- * s1 if the cluster has no client agents. The cluster is removed after the last test of the class,
- * or when the JVM exits.
+ * <p>The cluster is removed when it is closed or this JVM exits for any reason.
+ *
+ * <p>Each command blocks until it has taken effect, for at most three minutes. It throws {@link
+ * IllegalArgumentException} for an unknown agent or session, and {@link IllegalStateException} if
+ * it times out or the cluster's state does not allow it. This class is thread-safe.
  */
-public final class TestCluster implements BeforeAllCallback, AfterAllCallback, ParameterResolver {
-    /** Matches the description of one agent in the JSON output of {@code registry test-cluster}. */
-    private static final Pattern AGENT = Pattern.compile("\"(\\w+)\":\\{(\"[^{}]+)");
+public sealed class TestCluster implements AutoCloseable permits TestClusterExtension {
+    private static final int LOG_TAIL_LINES = 100;
 
-    private static final Pattern FIELD = Pattern.compile("\"(\\w+)\":\"?([^\",{}]*)");
+    private record Running(ClusterProcess process, List<Agent> agents) {}
 
-    private final List<String> options;
-    private final Map<String, Agent> agents = new TreeMap<>();
-    private String token = "";
-    private Process process;
+    private final ClusterProcess.Call<List<String>> commandLine;
+    private volatile @Nullable Running running;
 
-    private TestCluster(List<String> options) {
-        this.options = options;
+    TestCluster(ClusterProcess.Call<List<String>> commandLine) {
+        this.commandLine = commandLine;
     }
 
     /**
-     * Returns a cluster that JUnit starts before the first test.
+     * Describes a cluster with one client agent, without starting it.
      *
-     * @param options additional flags for {@code registry test-cluster}, such as {@code -clients=2}
+     * @param servers the number of servers
+     * @param options more flags for {@code registry test-cluster}, such as {@code -clients=2} or
+     *     {@code -config=FILE}
+     * @return a cluster that runs the copy of registry in this library, which needs Linux
      */
     public static TestCluster of(int servers, String... options) {
-        var arguments = new ArrayList<>(List.of("test-cluster", "-servers=" + servers));
-        arguments.addAll(List.of(options));
-        return new TestCluster(arguments);
-    }
-
-    @Override
-    public void beforeAll(ExtensionContext context) throws IOException, InterruptedException {
-        // Start the cluster only once, so that nested test classes share the cluster of the outer
-        // class.
-        if (process == null) {
-            var command = new ArrayList<>(List.of(RegistryBinary.path()));
-            command.addAll(options);
-            process = new ProcessBuilder(command).redirectError(Redirect.INHERIT).start();
-            readResponse();
-        }
-    }
-
-    @Override
-    public void afterAll(ExtensionContext context) throws IOException, InterruptedException {
-        if (context.getParent().flatMap(ExtensionContext::getTestClass).isEmpty()) {
-            process.getOutputStream().close();
-            process.waitFor();
-            process = null;
-        }
-    }
-
-    @Override
-    public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
-        return parameter.getParameter().getType() == URI.class;
-    }
-
-    @Override
-    public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
-        return agent(agents.containsKey("c1") ? "c1" : "s1").http();
+        return new TestCluster(bundledCommand(servers, List.of(options)));
     }
 
     /**
-     * Removes all keys, sessions, prepared queries, services and checks, except for the built-in
-     * {@code consul} service and serfHealth checks. Catalog nodes that are not agents of this
-     * cluster are removed too. Also restarts killed agents and resumes frozen ones. Raft indexes
-     * are not reset.
+     * Describes a cluster that another program runs, without starting it.
+     *
+     * @param command a command line that runs {@code registry test-cluster} with its standard input
+     *     and output attached, such as {@code docker run -i ...}
+     * @return the cluster
      */
-    public void reset() {
-        send("reset");
+    public static TestCluster ofCommand(String... command) {
+        List<String> words = List.of(command);
+        return new TestCluster(() -> words);
     }
 
-    /** Returns the agent with the given name, such as {@code s1}. */
-    public Agent agent(String name) {
-        return Objects.requireNonNull(agents.get(name), () -> name + ": no such agent");
-    }
-
-    /** Returns the secret ID of a management token, or an empty string if ACLs are disabled. */
-    public String token() {
-        return token;
+    static ClusterProcess.Call<List<String>> bundledCommand(int servers, List<String> options) {
+        return () -> {
+            var command = new ArrayList<>(List.of(RegistryBinary.path(), "test-cluster"));
+            command.add("-servers=" + servers);
+            command.addAll(options);
+            return command;
+        };
     }
 
     /**
-     * Waits until a majority of the servers report the same leader, and returns that leader. The
-     * leader itself must be part of the majority, so a server that was just killed or frozen is
-     * never returned.
+     * Starts the agents and waits until all are healthy. Does nothing if the cluster is running.
+     *
+     * @return this cluster
+     */
+    public synchronized TestCluster start() {
+        if (running == null) {
+            ClusterProcess process =
+                    ClusterProcess.unchecked(
+                            "start the cluster", () -> new ClusterProcess(commandLine.run()));
+            List<Agent> agents =
+                    process.startupLine().get("agents").fields().keySet().stream()
+                            .map(name -> new Agent(process, name))
+                            .toList();
+            running = new Running(process, agents);
+        }
+        return this;
+    }
+
+    /** Kills the agents and deletes their data. Does nothing if the cluster is not running. */
+    @Override
+    public synchronized void close() {
+        Running current = running;
+        running = null;
+        if (current != null) {
+            current.process().close();
+        }
+    }
+
+    boolean isRunning() {
+        return running != null;
+    }
+
+    private Running running() {
+        Running current = running;
+        if (current == null) {
+            throw new IllegalStateException(
+                    "the cluster is not running: call start(), or declare the JUnit extension in a "
+                            + "static field");
+        }
+        return current;
+    }
+
+    private Json command(String name, Map<String, ?> fields) {
+        return running().process().command(name, fields);
+    }
+
+    // Agents and addresses
+
+    /** {@return all servers and client agents, including stopped ones} */
+    public List<Agent> agents() {
+        return running().agents();
+    }
+
+    /** {@return all servers, including stopped ones} */
+    public List<Agent> servers() {
+        return agents().stream().filter(Agent::isServer).toList();
+    }
+
+    /**
+     * Looks up an agent.
+     *
+     * @param name a name such as {@code s1} or {@code c1}
+     * @return the agent
+     */
+    public Agent agent(String name) {
+        return agents().stream()
+                .filter(agent -> agent.name().equals(name))
+                .findFirst()
+                .orElseThrow(() ->
+                        new IllegalArgumentException(
+                                "unknown agent \"%s\": expected one of %s"
+                                        .formatted(name, agents())));
+    }
+
+    /** {@return the HTTP API for the application: that of c1, or of s1 if there are no clients} */
+    public URI http() {
+        return agent(servers().size() < agents().size() ? "c1" : "s1").http();
+    }
+
+    /** {@return the secret ID of a management token, or an empty string if ACLs are disabled} */
+    public String token() {
+        return running().process().startupLine().get("token").text();
+    }
+
+    // Leadership
+
+    /**
+     * {@return the leader, or empty if there is none now} A server counts as the leader only if it
+     * is running and reaches a majority of the servers.
+     */
+    public Optional<Agent> leader() {
+        String name = running().process().query("cluster").get("leader").text();
+        return name.isEmpty() ? Optional.empty() : Optional.of(agent(name));
+    }
+
+    /**
+     * Waits until the cluster has a {@link #leader}.
+     *
+     * @return the leader, which is never a server that was just killed, frozen or isolated
      */
     public Agent awaitLeader() {
-        List<Agent> servers =
-                agents.values().stream()
-                        .filter(agent -> agent.fields.containsKey("server"))
-                        .toList();
-        for (int tries = 0; tries < 3000; tries++) {
-            List<String> leaders = servers.stream().map(Agent::leader).toList();
-            for (Agent server : servers) {
-                int votes = Collections.frequency(leaders, server.address("server"));
-                if (votes > servers.size() / 2
-                        && server.leader().equals(server.address("server"))) {
-                    return server;
-                }
-            }
-            shell("sleep 0.02");
-        }
-        throw new IllegalStateException("timed out waiting for a leader");
+        return agent(command("await-leader", Map.of()).get("leader").text());
     }
 
-    private void send(String command) {
-        io(() -> {
-            process.getOutputStream().write((command + "\n").getBytes(UTF_8));
-            process.getOutputStream().flush();
-            return command;
-        });
-        readResponse();
+    /**
+     * Waits until the cluster has a {@link #leader}, or the timeout expires.
+     *
+     * @param timeout how long to wait
+     * @return the leader
+     */
+    public Agent awaitLeader(Duration timeout) {
+        Json cluster = command("await-leader", Map.of("timeout", timeout.toMillis() + "ms"));
+        return agent(cluster.get("leader").text());
     }
 
-    private void readResponse() {
-        String response = io(process.inputReader(UTF_8)::readLine);
-        if (response == null || response.startsWith("{\"error\"")) {
-            throw new IllegalStateException(
-                    response == null
-                            ? "registry test-cluster exited; see its standard error"
-                            : response);
-        }
-        AGENT.matcher(response)
-                .results()
-                .forEach(agent ->
-                        agents.computeIfAbsent(agent.group(1), Agent::new).fields =
-                                parseFields(agent.group(2)));
-        token = parseFields(response).getOrDefault("token", "");
+    /** Transfers the leadership to any other server. */
+    public void transferLeader() {
+        command("transfer-leader", Map.of());
     }
 
-    private static Map<String, String> parseFields(String json) {
-        return FIELD.matcher(json)
-                .results()
-                .collect(Collectors.toMap(m -> m.group(1), m -> m.group(2), (a, b) -> b));
+    /**
+     * Transfers the leadership to a server.
+     *
+     * @param server a running server that the leader can reach
+     */
+    public void transferLeader(Agent server) {
+        command("transfer-leader", Map.of("to", server.name()));
     }
 
-    private static void shell(String script) {
-        io(() -> new ProcessBuilder("sh", "-c", script).start().waitFor());
+    // Faults
+
+    /**
+     * Splits the network, replacing any earlier partition. Agents reach only the agents of their
+     * own group, and still respond to their HTTP and DNS clients.
+     *
+     * @param groups the groups; the agents that are not listed form one more group
+     */
+    @SafeVarargs
+    public final void partition(Collection<Agent>... groups) {
+        var names = new ArrayList<List<String>>();
+        for (Collection<Agent> group : groups) {
+            names.add(group.stream().map(Agent::name).toList());
+        }
+        command("partition", Map.of("groups", names));
     }
 
-    private static <T> T io(Callable<T> call) {
-        try {
-            return call.call();
-        } catch (Exception e) {
-            throw new IllegalStateException(e);
-        }
+    /** Removes all partitions, and waits until the running agents have rejoined. */
+    public void heal() {
+        command("heal", Map.of());
     }
 
-    /** An agent of the cluster. */
-    public final class Agent {
-        private final String name;
+    /**
+     * Restarts all servers with empty data directories, and waits until the client agents use the
+     * new cluster. All keys and sessions are lost, and Raft indexes start again from the beginning.
+     */
+    public void wipeServers() {
+        command("wipe-servers", Map.of());
+    }
 
-        /** The fields that {@code registry test-cluster} last reported for this agent. */
-        private Map<String, String> fields = Map.of();
+    /**
+     * Invalidates a session as if its TTL had expired. Its lock-delay applies.
+     *
+     * @param id the session's ID
+     */
+    public void expireSession(String id) {
+        command("expire-session", Map.of("id", id));
+    }
 
-        private Agent(String name) {
-            this.name = name;
-        }
+    /**
+     * Undoes the previous test. Heals the network, and starts or thaws all agents. Then deletes all
+     * keys, sessions, lock-delays, prepared queries, services, checks and external nodes. ACL
+     * objects are kept, and Raft indexes keep increasing.
+     */
+    public void reset() {
+        command("reset", Map.of());
+    }
 
-        /** Returns the address of the HTTP API. */
-        public URI http() {
-            return URI.create(address("http"));
-        }
+    // Test data
 
-        /**
-         * Returns the {@code HOST:PORT} of the {@code dns}, {@code gossip} or {@code server}
-         * listener, or an empty string if this agent does not have that listener.
-         */
-        public String address(String listener) {
-            return fields.getOrDefault(listener, "");
-        }
+    /**
+     * Writes a key through the leader, waiting for an election if necessary.
+     *
+     * @param key the key, without a leading slash
+     * @param value the value, which is stored as UTF-8
+     */
+    public void putKey(String key, String value) {
+        putKey(key, value.getBytes(UTF_8));
+    }
 
-        /** Kills the process with SIGKILL and waits until it has exited. */
-        public void kill() {
-            shell(
-                    "kill -9 %1$s; while kill -0 %1$s; do sleep 0.01; done"
-                            .formatted(fields.get("pid")));
-        }
+    /**
+     * Writes a key through the leader, waiting for an election if necessary.
+     *
+     * @param key the key, without a leading slash
+     * @param value the value
+     */
+    public void putKey(String key, byte[] value) {
+        String path = URLEncoder.encode(key, UTF_8).replace("+", "%20").replace("%2F", "/");
+        URI uri = URI.create(awaitLeader().http() + "/v1/kv/" + path);
+        running().process().callAgent("PUT", uri, value);
+    }
 
-        /**
-         * Suspends the process with SIGSTOP. It keeps its connections open but does not respond.
-         */
-        public void freeze() {
-            shell("kill -STOP " + fields.get("pid"));
-        }
-
-        /** Resumes a frozen process. */
-        public void thaw() {
-            shell("kill -CONT " + fields.get("pid"));
-        }
-
-        /** Restarts a killed agent with its data and addresses, and waits until it responds. */
-        public void start() {
-            send("start " + name);
-        }
-
-        /**
-         * Returns the leader's RPC address as this agent reports it, or an empty string if the
-         * agent knows no leader or does not respond.
-         */
-        private String leader() {
-            try {
-                URLConnection api = http().resolve("/v1/status/leader").toURL().openConnection();
-                api.setReadTimeout(500);
-                try (InputStream response = api.getInputStream()) {
-                    return new String(response.readAllBytes(), UTF_8).replaceAll("[\"\\s]", "");
-                }
-            } catch (IOException e) {
-                return "";
-            }
+    /**
+     * Prints the last 100 lines of each agent's {@linkplain Agent#log log}.
+     *
+     * @param out the destination, such as {@code System.err}
+     */
+    public void printLogs(PrintStream out) {
+        for (Agent agent : agents()) {
+            List<String> lines = agent.log().lines().toList();
+            out.println("--- log of " + agent + ":");
+            lines.stream().skip(Math.max(0, lines.size() - LOG_TAIL_LINES)).forEach(out::println);
         }
     }
 }

@@ -1,37 +1,41 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
-import registry.common.client.RegistryClient;
-import registry.it.Cluster;
-import registry.it.NodeLogs;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import registry.test.TestClusterExtension;
 
-@ExtendWith(NodeLogs.class)
 @Tag("core")
 final class ExampleIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    @RegisterExtension static final TestClusterExtension cluster = TestClusterExtension.of(3);
+
+    @BeforeEach
+    void resetCluster() {
+        cluster.reset();
+    }
 
     @Test
-    void clientsKeepWorkingWhenLeaderIsKilled() throws Exception {
-        try (Cluster cluster = Cluster.of(3).clients(2).start()) {
-            RegistryClient client = cluster.node("c1").client();
-            byte[] service = "{\"Name\":\"web\",\"Port\":80}".getBytes(UTF_8);
-            assertThat(client.put("/v1/agent/service/register", service, TIMEOUT).isOk()).isTrue();
+    void clientsKeepWorkingWhenLeaderIsKilled(URI registry) throws IOException {
+        cluster.agent("c1").registerService("web", 80);
 
-            cluster.awaitLeader().kill();
+        cluster.awaitLeader().kill();
+        cluster.putKey("color", "blue");
 
-            RegistryClient other = cluster.node("c2").client();
-            await().atMost(30, SECONDS)
-                    .untilAsserted(() ->
-                            assertThat(other.get("/v1/health/service/web", TIMEOUT).text())
-                                    .contains("\"Node\":\"c1\""));
+        assertThat(get(registry, "/v1/kv/color?raw")).isEqualTo("blue");
+        assertThat(get(registry, "/v1/health/service/web?passing")).contains("\"Node\":\"c1\"");
+    }
+
+    /** Stands in for your application code. */
+    private static String get(URI registry, String path) throws IOException {
+        try (InputStream body = registry.resolve(path).toURL().openStream()) {
+            return new String(body.readAllBytes(), StandardCharsets.UTF_8);
         }
     }
 }

@@ -43,6 +43,7 @@ final class DocumentationTest {
     private static final Pattern TYPE_DECLARATION =
             Pattern.compile("\\b(?:class|record|enum|interface) ([A-Z]\\w*)");
     private static final Pattern EXPLICIT_ANCHOR = Pattern.compile("<a id=\"([^\"]+)\"");
+    private static final Pattern JAVA_BLOCK = Pattern.compile("(?ms)^```java\n(.*?)^```$");
     private static final String CODE_BLOCK = "(?ms)^ *```.*?^ *```$";
 
     private static final Pattern LINK =
@@ -62,13 +63,25 @@ final class DocumentationTest {
 
     @ParameterizedTest
     @CsvSource({
-        "internals/testing.md, src/test/java/registry/it/cluster/ExampleIT.java",
-        "guides/testing.md, ../test-kit/src/test/java/orders/OrdersTest.java"
+        "testing.md, src/test/java/registry/it/cluster/ExampleIT.java, 1",
+        "test-failure-handling.md, ../test-kit/src/test/java/example, 9"
     })
-    void javaExampleMatchesTheTestThatRunsIt(String page, Path source) throws Exception {
-        String example = Files.readString(source);
-        assertThat(Files.readString(Path.of("../docs", page)))
-                .contains("```java\n" + example.substring(example.indexOf("import")) + "```\n");
+    void javaExamplesMatchTheTestsThatRunThem(String page, Path sources, int count)
+            throws Exception {
+        var code = new StringBuilder();
+        try (var files = Files.walk(sources)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                code.append(Files.readString(file).replaceAll("\\s", ""));
+            }
+        }
+        assertThat(
+                        JAVA_BLOCK
+                                .matcher(Files.readString(Path.of("../docs/guides", page)))
+                                .results()
+                                .limit(count))
+                .extracting(block -> block.group(1))
+                .hasSize(count)
+                .allMatch(block -> code.indexOf(block.replaceAll("\\s", "")) >= 0);
     }
 
     @Test

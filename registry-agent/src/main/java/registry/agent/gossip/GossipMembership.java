@@ -510,6 +510,13 @@ public final class GossipMembership implements Membership {
         protocol.accept(new ProtocolEvent.ForceLeave(node, prune));
     }
 
+    /**
+     * Marks another member as failed, asynchronously. Only {@code test-cluster} uses this method.
+     */
+    public void markFailed(String node) {
+        protocol.accept(new ProtocolEvent.Fail(node));
+    }
+
     // Keyrings and events
 
     @Override

@@ -1,189 +1,234 @@
 package registry.cli.testcluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static registry.cli.testcluster.Deadline.require;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
-import java.lang.ProcessBuilder.Redirect;
+import java.io.OutputStream;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
+import registry.agent.TestCommandReader.Command;
 import registry.api.json.Json;
-import registry.cli.terminal.CommandException;
+import registry.cli.testcluster.ClusterLayout.Listener;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
-import registry.common.client.UrlQuery;
+import registry.common.harness.AgentDirectory;
+import registry.common.harness.DropList;
+import registry.common.harness.LoggedProcess;
+import registry.common.net.IpAddresses;
+import registry.common.os.DurableFiles;
 import registry.common.os.HostEnvironment;
 
-/** An agent process of {@code registry test-cluster}, which a test may kill or suspend. */
+/**
+ * An agent process of a test cluster. Any thread may query the agent, but only one at a time may
+ * change it.
+ */
 final class TestAgent {
-    /** The number of consecutive ports that an agent uses: HTTP, DNS, gossip and server RPC. */
-    static final int PORTS = 4;
+    /** The environment variable that marks the agents and their check processes for cleanup. */
+    static final String CLUSTER_VARIABLE = "REGISTRY_TEST_CLUSTER";
 
-    private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
-    private static final int POLL_INTERVAL_MILLIS = 20;
 
+    enum State {
+        RUNNING,
+        FROZEN,
+        STOPPED;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    private final ClusterLayout layout;
+    private final int index;
     private final String name;
-    private final int port;
-    private final boolean isServer;
-    private final Path log;
+    private final Path directory;
     private final RegistryClient client;
-    private final ProcessBuilder command;
-    private Process process;
+    private final LoggedProcess process;
+    private int commandCount;
+
+    /** The side of the partition that the agent is on. Agents reach only their own group. */
+    private volatile int group;
 
     /**
-     * Starts an agent.
+     * Creates an agent without starting it.
      *
-     * @param port the first of its ports
-     * @param servers the expected number of servers, or 0 for a client agent
      * @param token a management token, or "" if ACLs are disabled
      */
-    TestAgent(String name, int port, int servers, Path directory, List<String> files, String token)
-            throws IOException {
-        this.name = name;
-        this.port = port;
-        isServer = servers > 0;
-        log = directory.resolve(name + ".log");
-        client = new RegistryClient(URI.create("http://" + address(0)), token);
-        Path home = Path.of(System.getProperty("java.library.path"), "../..").normalize();
-        var args = new ArrayList<>(List.of(home.resolve("bin/registry").toString(), "agent"));
-        files.forEach(file -> args.add("-config-file=" + file));
-        args.addAll(List.of("-node=" + name, "-data-dir=" + directory.resolve(name)));
-        args.addAll(List.of("-bind=127.0.0.1", "-client=127.0.0.1", "-server=" + isServer));
-        args.addAll(List.of("-http-port=" + port, "-dns-port=" + (port + 1)));
-        args.addAll(List.of("-serf-lan-port=" + (port + 2), "-server-port=" + (port + 3)));
-        if (isServer) {
-            args.add("-bootstrap-expect=" + servers);
+    TestAgent(ClusterLayout layout, int index, String token) throws IOException {
+        this.layout = layout;
+        this.index = index;
+        name = isServer() ? "s" + (index + 1) : "c" + (index + 1 - layout.servers());
+        directory = Files.createDirectory(layout.directory().resolve(name));
+        client = new RegistryClient(URI.create("http://" + address(Listener.HTTP)), token);
+        process = new LoggedProcess(directory.resolve("agent.log"));
+    }
+
+    String name() {
+        return name;
+    }
+
+    boolean isServer() {
+        return index < layout.servers();
+    }
+
+    private int port(Listener listener) {
+        return layout.port(index, listener);
+    }
+
+    String address(Listener listener) {
+        return switch (listener) {
+            case HTTP, DNS -> layout.clientAddress(port(listener));
+            case GOSSIP, RPC -> ClusterLayout.PEER_HOST + ":" + port(listener);
+        };
+    }
+
+    LoggedProcess process() {
+        return process;
+    }
+
+    State state() {
+        if (!process.isAlive()) {
+            return State.STOPPED;
         }
-        command =
-                HostEnvironment.restore(new ProcessBuilder(args))
-                        .redirectErrorStream(true)
-                        .redirectOutput(Redirect.appendTo(log.toFile()));
-        command.environment().put(TestClusterCommand.DIRECTORY_VARIABLE, directory.toString());
-        command.environment().put("REGISTRY_JAVA", System.getProperty("java.home"));
-        process = command.start();
+        return process.isFrozen() ? State.FROZEN : State.RUNNING;
     }
 
-    private String address(int offset) {
-        return "127.0.0.1:" + (port + offset);
+    boolean isRunning() {
+        return state() == State.RUNNING;
     }
 
-    /** Returns the process ID and addresses that are reported to the test. */
+    /** Returns the agent's entry in the responses of the control API. */
     Map<String, Object> description() {
-        var description =
-                new TreeMap<String, Object>(Map.of("pid", process.pid(), "dns", address(1)));
+        var description = new LinkedHashMap<String, Object>();
+        description.put("state", state().toString());
+        description.put("group", group);
         description.put("http", client.agent().toString());
-        description.put("gossip", address(2));
-        if (isServer) {
-            description.put("server", address(3));
+        description.put("dns", address(Listener.DNS));
+        description.put("gossip", address(Listener.GOSSIP));
+        if (isServer()) {
+            description.put("server", address(Listener.RPC));
         }
         return description;
     }
 
-    /** Restarts the agent if its process has exited. */
-    void restartIfExited() {
+    /** Starts the process if it is not running, and does not wait for the agent. */
+    void spawn() throws IOException {
+        if (process.isAlive()) {
+            return;
+        }
+        Path home = Path.of(System.getProperty("java.library.path"), "../..").normalize();
+        var args = new ArrayList<>(List.of(home.resolve("bin/registry").toString(), "agent"));
+        layout.configFiles().forEach(file -> args.add("-config-file=" + file));
+        args.add("-node=" + name);
+        args.add("-data-dir=" + directory.resolve("data"));
+        args.add("-server=" + isServer());
+        args.add("-bind=" + ClusterLayout.PEER_HOST);
+        args.add("-client=" + IpAddresses.shortest(layout.listen()));
+        args.add("-http-port=" + port(Listener.HTTP));
+        args.add("-dns-port=" + port(Listener.DNS));
+        args.add("-serf-lan-port=" + port(Listener.GOSSIP));
+        args.add("-server-port=" + port(Listener.RPC));
+        if (isServer()) {
+            args.add("-bootstrap-expect=" + layout.servers());
+        }
+        ProcessBuilder command = HostEnvironment.restore(new ProcessBuilder(args));
+        command.environment().put(CLUSTER_VARIABLE, layout.directory().toString());
+        command.environment().put(AgentDirectory.VARIABLE, AgentDirectory.valueForChild(directory));
+        command.environment().put("REGISTRY_JAVA", System.getProperty("java.home"));
+        process.start(command);
+    }
+
+    /** Deletes the data directory of the stopped agent. */
+    void deleteData() throws IOException {
+        DurableFiles.deleteTree(directory.resolve("data"));
+    }
+
+    int group() {
+        return group;
+    }
+
+    /**
+     * Moves this agent to another group. The change needs {@link #updateDropList} on all agents.
+     */
+    void setGroup(int newGroup) {
+        group = newGroup;
+    }
+
+    void updateDropList(List<TestAgent> peers) throws IOException {
+        var list = new DropList(directory);
+        for (TestAgent peer : peers) {
+            list.set(peer.port(Listener.GOSSIP), peer.group != group);
+            list.set(peer.port(Listener.RPC), peer.group != group);
+        }
+    }
+
+    /**
+     * Sends a command to the agent's standard input and waits for the response.
+     *
+     * @throws IOException if the agent reports an error
+     * @throws ControlException if the agent exits
+     */
+    void execute(Command command, String argument, Deadline deadline)
+            throws IOException, InterruptedException {
+        String id = "response-" + commandCount++;
+        deadline.await(() -> {
+            requireAlive();
+            OutputStream input = process.current().getOutputStream();
+            input.write((id + " " + command + " " + argument + "\n").getBytes(UTF_8));
+            input.flush();
+        });
+        Path response = directory.resolve(id);
+        deadline.await(() -> {
+            requireAlive();
+            require(Files.exists(response), "%s is starting or does not respond", name);
+        });
+        String error = Files.readString(response);
+        Files.delete(response);
+        require(error.isEmpty(), "%s: %s", name, error);
+    }
+
+    /** Fails the current control command if the agent has exited. */
+    void requireAlive() {
         if (!process.isAlive()) {
-            try {
-                process = command.start();
-            } catch (IOException e) {
-                throw new CommandException(e.toString());
-            }
+            throw new ControlException(
+                    ControlException.FAILED,
+                    "%s exited with code %d\n%s"
+                            .formatted(name, process.current().exitValue(), process.logTail()));
         }
     }
 
-    /**
-     * Restarts a killed agent and waits until it responds.
-     *
-     * @throws CommandException if the agent is still running, exits during startup or does not
-     *     respond in time
-     */
-    void restart() throws IOException, InterruptedException {
-        if (!process.waitFor(1, TimeUnit.SECONDS)) {
-            throw new CommandException("cannot restart the agent because it is still running");
-        }
-        restartIfExited();
-        await(() -> call("GET", "/v1/agent/self").isObject());
+    JsonNode get(String path) throws IOException, InterruptedException {
+        return call("GET", path);
     }
 
     /**
-     * Waits until a condition is true. A {@link CommandException} from the condition counts as
-     * false.
-     *
-     * @throws CommandException with the agent's log, if the agent exits or three minutes pass
-     */
-    void await(BooleanSupplier condition) throws IOException, InterruptedException {
-        long deadlineNanos = System.nanoTime() + READY_TIMEOUT.toNanos();
-        String lastError = "";
-        boolean isRunning = true;
-        while (isRunning && System.nanoTime() < deadlineNanos) {
-            isRunning = process.isAlive();
-            try {
-                if (condition.getAsBoolean()) {
-                    return;
-                }
-            } catch (CommandException notYet) {
-                lastError = notYet.text();
-            }
-            // Check the process again, because evaluating the condition may have restarted an
-            // agent that had exited.
-            isRunning |= process.isAlive();
-            Thread.sleep(POLL_INTERVAL_MILLIS);
-        }
-        throw new CommandException(
-                "%s is not ready: %s\n%s".formatted(name, lastError, Files.readString(log)));
-    }
-
-    /**
-     * Returns whether this agent sees at least {@code agents} alive gossip members and at least
-     * {@code agents} passing {@code serfHealth} checks in the catalog.
-     */
-    boolean hasHealthyMembers(int agents) {
-        List<String> states = call("GET", "/v1/agent/members").findValuesAsText("Status");
-        List<String> healthy = call("GET", "/v1/health/state/passing").findValuesAsText("CheckID");
-        return Collections.frequency(states, "1") >= agents
-                && Collections.frequency(healthy, "serfHealth") >= agents;
-    }
-
-    /**
-     * Deregisters all services or all checks of this agent.
-     *
-     * @param kind "service" or "check"
-     */
-    void deregisterEach(String kind) {
-        String path = "/v1/agent/" + kind;
-        call("GET", path + "s")
-                .fieldNames()
-                .forEachRemaining(id -> call("PUT", UrlQuery.path(path + "/deregister/", id)));
-    }
-
-    /**
-     * Sends a request and returns the JSON response.
+     * Sends a request to the agent's HTTP API and returns the JSON response.
      *
      * @param body an optional object to send as JSON
-     * @throws CommandException if the request fails or is rejected
+     * @throws IOException if the request fails or is rejected
      */
-    JsonNode call(String method, String path, Object... body) {
-        String error;
-        try {
-            byte[] json = body.length == 0 ? new byte[0] : Json.write(body[0]);
-            Response response = client.send(method, path, json, REQUEST_TIMEOUT);
-            if (response.isOk()) {
-                return Json.tree(response.body());
-            }
-            error = response.text();
-        } catch (IOException e) {
-            error = e.toString();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            error = "interrupted";
+    JsonNode call(String method, String path, Object... body)
+            throws IOException, InterruptedException {
+        byte[] json = body.length == 0 ? new byte[0] : Json.write(body[0]);
+        Response response = client.send(method, path, json, REQUEST_TIMEOUT);
+        if (!response.isOk()) {
+            throw new IOException("%s: %s %s: %s".formatted(name, method, path, response.text()));
         }
-        throw new CommandException("%s: %s %s: %s".formatted(name, method, path, error));
+        return Json.tree(response.body());
+    }
+
+    @Override
+    public String toString() {
+        return name;
     }
 }

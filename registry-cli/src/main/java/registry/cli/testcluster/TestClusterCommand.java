@@ -1,28 +1,20 @@
 package registry.cli.testcluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import java.io.BufferedReader;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.Writer;
-import java.lang.ProcessBuilder.Redirect;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Queue;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import registry.agent.config.ConfigLoader;
@@ -31,48 +23,16 @@ import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
+import registry.cli.testcluster.ClusterLayout.Listener;
 import registry.common.cli.Flags;
+import registry.common.harness.CleanupReaper;
 import registry.server.config.AclConfig;
 
 /**
- * The {@code registry test-cluster} command, which runs servers (s1, s2, ...) and client agents
- * (c1, c2, ...) for a test. The test may kill or suspend their processes. The cluster is removed
- * when standard input is closed or the parent process exits.
+ * The {@code registry test-cluster} command, which runs a {@link LocalCluster} and its {@link
+ * ControlApi}. The cluster is removed when standard input is closed or the parent process exits.
  */
 public final class TestClusterCommand {
-    /**
-     * The environment variable that holds the cluster's directory. The supervisor script uses this
-     * variable to find the agents and their check processes.
-     */
-    static final String DIRECTORY_VARIABLE = "REGISTRY_TEST_CLUSTER";
-
-    /**
-     * The shell script that supervises the cluster. It runs in three phases:
-     *
-     * <ol>
-     *   <li>It creates the cluster's directory and prints the path.
-     *   <li>It reads process IDs from its standard input and sends SIGCONT to those processes. This
-     *       resumes any agents that a test has frozen.
-     *   <li>When its standard input is closed, it kills the agents and their check processes and
-     *       deletes the directory. This happens at the latest when this JVM exits.
-     * </ol>
-     *
-     * <p>If the script misses an agent that is still starting, that agent exits because its
-     * configuration file has been deleted.
-     */
-    private static final String SUPERVISOR_SCRIPT =
-            """
-            trap '' INT TERM HUP
-            dir=$(mktemp -d -t registry-test-XXXXXXXXXX) && echo "$dir" || exit
-            exec 2>/dev/null
-            while read -r pids; do kill -CONT $pids; done
-            while pids=$(grep -Fls "$0=$dir" /proc/[0-9]*/environ | cut -d / -f 3) && [ "$pids" ]; do
-                kill -9 $pids
-                sleep 0.02
-            done
-            rm -rf "$dir"
-            """;
-
     /**
      * The configuration shared by all agents. It enables gossip encryption, which lets agents
      * register their own nodes without an ACL token.
@@ -84,103 +44,134 @@ public final class TestClusterCommand {
              "acl": {"enabled": false, "tokens": {"initial_management": "%s"}}}
             """;
 
-    /** The IDs of the built-in service and check, which a reset preserves. */
-    private static final Set<String> BUILT_IN_IDS = Set.of("consul", "serfHealth");
+    private static final int FIRST_AUTOMATIC_PORT = 20_000;
+    private static final int LAST_AUTOMATIC_PORT = 31_999;
+    private static final int PORT_BLOCK_SIZE = 100;
+    private static final int MAX_PORT = 65_535;
+    private static final int PARENT_POLL_INTERVAL_MILLIS = 200;
 
-    private final Writer supervisor;
-    private final Map<String, TestAgent> agents = new LinkedHashMap<>();
-    private final String token;
-
-    /** Starts all agents on consecutive ports, beginning with {@code port}. */
-    private TestClusterCommand(
-            Process supervisor, int port, int servers, int clients, List<String> config)
-            throws IOException {
-        this.supervisor = supervisor.outputWriter();
-        String createdPath = supervisor.inputReader().readLine();
-        if (createdPath == null) {
-            throw new CommandException("Failed to create a temporary directory for the cluster");
-        }
-        Path directory = Path.of(createdPath);
-        Path settings = directory.resolve("settings.json");
-        String seeds =
-                IntStream.range(0, servers)
-                        .mapToObj(i -> "\"127.0.0.1:%d\"".formatted(port + i * TestAgent.PORTS + 2))
-                        .collect(Collectors.joining(", "));
-        byte[] key = UUID.randomUUID().toString().replace("-", "").getBytes(StandardCharsets.UTF_8);
-        String encrypt = Base64.getEncoder().encodeToString(key);
-        Files.writeString(
-                settings, SETTINGS.formatted(directory, encrypt, seeds, UUID.randomUUID()));
-        var files = new ArrayList<>(List.of(settings.toString()));
-        files.addAll(config);
-        token = config.isEmpty() ? "" : token(files);
-        for (int i = 0; i < servers + clients; i++) {
-            String name = i < servers ? "s" + (i + 1) : "c" + (i + 1 - servers);
-            int first = port + i * TestAgent.PORTS;
-            int expect = i < servers ? servers : 0;
-            agents.put(name, new TestAgent(name, first, expect, directory, files, token));
-        }
-    }
-
-    /** Returns the initial management token, or "" if ACLs are disabled. */
-    private static String token(List<String> files) {
-        AclConfig acl = ConfigLoader.load(ConfigSources.files(files, "")).config().acl().server();
-        return acl.enabled() ? acl.initialManagement() : "";
-    }
+    private TestClusterCommand() {}
 
     public static void run(Flags flags, Terminal terminal, AgentConnection unused)
             throws IOException, InterruptedException {
         int servers = flags.number("servers", 1, 3);
         int clients = flags.number("clients", 0, 1);
+        int fixedPort = flags.number("port", 0, 0);
+        InetAddress listen = listenAddress(flags.get("listen", ClusterLayout.PEER_HOST));
+        if (fixedPort + (long) Listener.values().length * (servers + clients) > MAX_PORT) {
+            throw new CommandException(
+                    "Invalid -port, -servers or -clients: the ports of %d agents must not exceed %d"
+                            .formatted(servers + clients, MAX_PORT));
+        }
         var parent = ProcessHandle.current().parent();
-        Process supervisor =
-                new ProcessBuilder("setsid", "sh", "-c", SUPERVISOR_SCRIPT, DIRECTORY_VARIABLE)
-                        .redirectError(Redirect.INHERIT)
-                        .start();
-        var commands = new LinkedBlockingQueue<String>();
-        Thread.ofPlatform().daemon().start(() -> read(terminal, commands, supervisor));
-        try (ServerSocket claim = claimPorts((servers + clients) * TestAgent.PORTS)) {
-            int port = claim.getLocalPort() + 1;
-            var cluster =
-                    new TestClusterCommand(supervisor, port, servers, clients, flags.all("config"));
-            for (TestAgent agent : cluster.agents.values()) {
-                agent.await(() -> agent.hasHealthyMembers(servers + clients));
-            }
-            printJsonLine(terminal, cluster.description());
+        int portCount = ClusterLayout.portCount(servers + clients);
+        try (ServerSocket claim = fixedPort == 0 ? claimPorts(portCount) : null) {
+            int port = claim == null ? fixedPort : claim.getLocalPort() + 1;
+            Path directory = createDirectory(terminal);
+            Thread.ofPlatform().daemon().start(() -> exitAtEndOfInput(terminal.in()));
+            var files = new ArrayList<>(List.of(directory.resolve("settings.json").toString()));
+            files.addAll(flags.all("config"));
+            start(new ClusterLayout(servers, clients, listen, port, directory, files), terminal);
             // Also watch the parent process, because another process may keep standard input open
             // after the parent exits.
             while (ProcessHandle.current().parent().equals(parent)) {
-                String command = commands.poll(200, TimeUnit.MILLISECONDS);
-                if (command != null) {
-                    printJsonLine(terminal, cluster.execute(command));
-                }
+                Thread.sleep(PARENT_POLL_INTERVAL_MILLIS);
             }
+        } catch (ControlException e) {
+            throw new CommandException("Failed to start the cluster: " + e.text());
+        } finally {
+            CleanupReaper.runNow();
         }
     }
 
-    private static void read(Terminal terminal, Queue<String> commands, Process supervisor) {
+    private static InetAddress listenAddress(String text) {
         try {
-            var in = new InputStreamReader(terminal.in(), StandardCharsets.UTF_8);
-            new BufferedReader(in).lines().forEach(commands::add);
-            supervisor.getOutputStream().close();
-            supervisor.waitFor();
-        } catch (IOException | InterruptedException e) {
-            // The supervisor script cleans up after this process exits.
+            return InetAddress.ofLiteral(text);
+        } catch (IllegalArgumentException e) {
+            throw new CommandException(
+                    "Invalid -listen \"%s\": must be an IP address, such as 0.0.0.0"
+                            .formatted(text));
         }
-        System.exit(0);
     }
 
-    private static void printJsonLine(Terminal terminal, Map<String, ?> response) {
-        terminal.println(new String(Json.write(response), StandardCharsets.UTF_8));
+    /**
+     * Creates the cluster's private directory, and arranges the cleanup. If the cleanup misses an
+     * agent that is just starting, that agent exits because its configuration file is gone.
+     */
+    private static Path createDirectory(Terminal terminal) throws IOException {
+        String parent = terminal.variable("TMPDIR");
+        Path directory =
+                Files.createTempDirectory(
+                        Path.of(parent.isEmpty() ? "/tmp" : parent).toAbsolutePath(),
+                        "registry-test-");
+        CleanupReaper.deleteOnExit(directory);
+        CleanupReaper.killAllOnExit(TestAgent.CLUSTER_VARIABLE, directory.toString());
+        return directory;
+    }
+
+    private static void exitAtEndOfInput(InputStream in) {
+        try {
+            in.transferTo(OutputStream.nullOutputStream());
+            CleanupReaper.runNowAndExit();
+        } catch (IOException | InterruptedException e) {
+            // The reaper cleans up after this process has exited.
+            System.exit(0);
+        }
+    }
+
+    /** Starts the agents and the control API, and prints the startup line when they are ready. */
+    private static void start(ClusterLayout layout, Terminal terminal)
+            throws IOException, InterruptedException {
+        writeSettings(layout);
+        var cluster = new LocalCluster(layout, managementToken(layout.configFiles()));
+        String secret = UUID.randomUUID().toString();
+        new ControlApi(cluster, secret)
+                .listen(new InetSocketAddress(layout.listen(), layout.controlPort()));
+        var deadline = new Deadline(Deadline.DEFAULT_TIMEOUT);
+        cluster.awaitFirstStart(deadline);
+        var line = new TreeMap<>(cluster.description(cluster.awaitLeader(deadline).name()));
+        line.put("control", "http://" + layout.clientAddress(layout.controlPort()));
+        line.put("secret", secret);
+        terminal.println(new String(Json.write(line), UTF_8));
+    }
+
+    private static void writeSettings(ClusterLayout layout) throws IOException {
+        String seeds =
+                IntStream.range(0, layout.servers())
+                        .map(server -> layout.port(server, Listener.GOSSIP))
+                        .mapToObj(port -> "\"" + ClusterLayout.PEER_HOST + ":" + port + "\"")
+                        .collect(Collectors.joining(", "));
+        // Avoid the JSON library here, because initializing it would delay the agents' start.
+        String directory = layout.directory().toString().replaceAll("[\"\\\\]", "\\\\$0");
+        byte[] key = UUID.randomUUID().toString().replace("-", "").getBytes(UTF_8);
+        Files.writeString(
+                Path.of(layout.configFiles().getFirst()),
+                SETTINGS.formatted(
+                        directory,
+                        Base64.getEncoder().encodeToString(key),
+                        seeds,
+                        UUID.randomUUID()));
+    }
+
+    /** Returns the initial management token, or "" if ACLs are disabled. */
+    private static String managementToken(List<String> files) {
+        if (files.size() == 1) {
+            return "";
+        }
+        AclConfig acl = ConfigLoader.load(ConfigSources.files(files, "")).config().acl().server();
+        return acl.enabled() ? acl.initialManagement() : "";
     }
 
     /**
      * Reserves {@code count} consecutive free ports below the ephemeral range. Ports are allocated
-     * in blocks of 100. The returned listener occupies the first port of the block to keep other
-     * test clusters from using the block. The reserved ports directly follow the listener's port.
+     * in blocks. The returned listener occupies the first port of the block to keep other test
+     * clusters from using the block. The reserved ports directly follow the listener's port.
      */
     private static ServerSocket claimPorts(int count) throws IOException {
         InetAddress loopback = InetAddress.getLoopbackAddress();
-        for (int first = 20_000; first < 32_000; first += 100) {
+        for (int first = FIRST_AUTOMATIC_PORT;
+                first + count <= LAST_AUTOMATIC_PORT;
+                first += PORT_BLOCK_SIZE) {
             var claim = new ServerSocket();
             try {
                 claim.bind(new InetSocketAddress(loopback, first));
@@ -193,88 +184,7 @@ public final class TestClusterCommand {
             }
         }
         throw new CommandException(
-                "Failed to find %d consecutive free ports between 20000 and 32000"
-                        .formatted(count));
-    }
-
-    /**
-     * Returns the cluster description that is printed for the test. It contains the management
-     * token and the process ID and addresses of each agent.
-     */
-    private Map<String, Object> description() {
-        var each = new TreeMap<String, Object>();
-        agents.forEach((name, agent) -> each.put(name, agent.description()));
-        return Map.of("agents", each, "token", token);
-    }
-
-    private Map<String, ?> execute(String command) throws IOException, InterruptedException {
-        TestAgent killed = agents.get(command.replaceFirst("^start +", ""));
-        try {
-            if (command.equals("reset")) {
-                reset();
-            } else if (killed != null) {
-                killed.restart();
-            } else {
-                throw new CommandException(
-                        "expected \"reset\" or \"start NAME\", where NAME is one of "
-                                + agents.keySet());
-            }
-            return description();
-        } catch (CommandException e) {
-            return Map.of("error", command + ": " + e.text());
-        }
-    }
-
-    /**
-     * Resumes or restarts all agents. Then deletes the keys, prepared queries, sessions, services,
-     * checks and external nodes that tests have created. ACL objects are kept.
-     */
-    private void reset() throws IOException, InterruptedException {
-        for (TestAgent agent : agents.values()) {
-            supervisor.write(agent.description().get("pid") + " ");
-        }
-        supervisor.write("\n");
-        supervisor.flush();
-        TestAgent anyAgent = agents.values().iterator().next();
-        // Retry, because the test may have just killed the leader.
-        anyAgent.await(() -> {
-            agents.values().forEach(TestAgent::restartIfExited);
-            return anyAgent.hasHealthyMembers(agents.size()) && deleteAllData(anyAgent);
-        });
-    }
-
-    private boolean deleteAllData(TestAgent anyAgent) {
-        anyAgent.call("DELETE", "/v1/kv/?recurse");
-        for (String id : anyAgent.call("GET", "/v1/query").findValuesAsText("ID")) {
-            anyAgent.call("DELETE", "/v1/query/" + id);
-        }
-        // Destroy sessions after deleting keys, because destroying a session that holds a lock
-        // starts a lock-delay.
-        for (String id : anyAgent.call("GET", "/v1/session/list").findValuesAsText("ID")) {
-            anyAgent.call("PUT", "/v1/session/destroy/" + id);
-        }
-        for (TestAgent agent : agents.values()) {
-            agent.deregisterEach("service");
-            agent.deregisterEach("check");
-        }
-        // The remaining entries were registered directly in the catalog.
-        for (JsonNode node : anyAgent.call("GET", "/v1/internal/ui/nodes")) {
-            String name = node.path("Node").asText();
-            if (agents.containsKey(name)) {
-                deregister(
-                        anyAgent, name, "ServiceID", node.path("Services").findValuesAsText("ID"));
-                deregister(
-                        anyAgent, name, "CheckID", node.path("Checks").findValuesAsText("CheckID"));
-            } else {
-                anyAgent.call("PUT", "/v1/catalog/deregister", Map.of("Node", name));
-            }
-        }
-        return true;
-    }
-
-    private static void deregister(TestAgent anyAgent, String node, String key, List<String> ids) {
-        ids.removeAll(BUILT_IN_IDS);
-        ids.forEach(id ->
-                anyAgent.call("PUT", "/v1/catalog/deregister", Map.of("Node", node, key, id)));
+                "Failed to find %d consecutive free ports between %d and %d"
+                        .formatted(count, FIRST_AUTOMATIC_PORT, LAST_AUTOMATIC_PORT));
     }
 }

@@ -1,5 +1,3 @@
-/** The {@code test-cluster} command, which runs a temporary cluster for a test. */
-@NullMarked
+/** The {@code test-cluster} command: a temporary cluster with an HTTP API that injects faults. */
+@org.jspecify.annotations.NullMarked
 package registry.cli.testcluster;
-
-import org.jspecify.annotations.NullMarked;

@@ -16,6 +16,7 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.common.harness.DropList;
 import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
@@ -166,7 +167,7 @@ public final class PeerDialer implements AutoCloseable {
         if (remoteAddress == null) {
             throw new ConnectException("the peer's address is unknown");
         }
-        var socket = new Socket();
+        var socket = DropList.newSocket();
         connections.registerHandshake(socket, timeoutNanos);
         boolean started = false;
         try {

@@ -42,7 +42,8 @@ public final class KvFeature implements Feature {
         return List.of(
                 CommandType.of(3, KvOp.Write.class, ResultType.BOOLEAN),
                 CommandType.of(4, KvOp.Reap.class, ResultType.INTEGER),
-                CommandType.of(41, KvOp.StartLockDelays.class, ResultType.INTEGER));
+                CommandType.of(41, KvOp.StartLockDelays.class, ResultType.INTEGER),
+                CommandType.of(49, KvOp.ClearLockDelays.class, ResultType.INTEGER));
     }
 
     @Override

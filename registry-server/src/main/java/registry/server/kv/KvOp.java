@@ -1,5 +1,6 @@
 package registry.server.kv;
 
+import java.util.List;
 import registry.api.KvWrite;
 import registry.server.state.Op;
 import registry.server.state.Tx;
@@ -28,6 +29,18 @@ public sealed interface KvOp<R> extends Op<R> {
         @Override
         public Integer apply(Tx tx) {
             return new KvWriteExecutor(tx).startLockDelays(index, time);
+        }
+    }
+
+    /**
+     * A command that ends all lock-delays when a test cluster is reset. It returns their number.
+     */
+    record ClearLockDelays() implements KvOp<Integer> {
+        @Override
+        public Integer apply(Tx tx) {
+            List<LockDelay> delays = List.copyOf(tx.table(KvTable.DELAYS).rows().values());
+            delays.forEach(delay -> tx.delete(KvTable.DELAYS, delay.key()));
+            return delays.size();
         }
     }
 

@@ -15,6 +15,7 @@ import org.jgroups.util.DefaultSocketFactory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.common.harness.DropList;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.LogRateLimiter;
 import registry.common.os.FileDescriptorLimit;
@@ -92,7 +93,7 @@ public final class GossipSockets extends DefaultSocketFactory {
      * @throws IOException if no agent responds
      */
     public void probe(InetSocketAddress address, int timeoutMillis) throws IOException {
-        try (var socket = new Socket()) {
+        try (var socket = DropList.newSocket()) {
             socket.connect(address, timeoutMillis);
             socket.setSoTimeout(timeoutMillis);
             if (keyring.sendsPlaintext()) {

@@ -7,13 +7,13 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
+import registry.common.harness.DropList;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.Handshake.Session;
 import registry.rpc.encryption.Keyring;
@@ -89,7 +89,7 @@ public final class IdentityProbe {
     private static ProbeResult send(
             InetSocketAddress address, Request request, Keyring keyring, Duration timeout) {
         Identity expected = request.expected();
-        try (var socket = new Socket()) {
+        try (var socket = DropList.newSocket()) {
             GossipSockets.schedule(timeout, () -> IOUtils.closeQuietly(socket));
             socket.connect(address, CONNECT_TIMEOUT_MILLIS);
             Session session =

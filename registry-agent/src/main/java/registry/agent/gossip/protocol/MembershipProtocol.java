@@ -180,6 +180,9 @@ public class MembershipProtocol {
                 announce();
             }
             case ProtocolEvent.Leave leave -> leave();
+            case ProtocolEvent.Fail request ->
+                    table.find(request.name())
+                            .ifPresent(member -> confirm(member.process(), false));
             case ProtocolEvent.ForceLeave request -> forceLeave(request.name(), request.prune());
         }
         displacements.takeUnrefuted().forEach(update -> apply(update, null, true));

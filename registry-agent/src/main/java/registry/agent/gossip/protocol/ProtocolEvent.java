@@ -65,6 +65,9 @@ public sealed interface ProtocolEvent {
 
     record Publish(SortedMap<String, String> facts) implements ProtocolEvent {}
 
+    /** A request from a test to mark a member as failed without waiting for the timeout. */
+    record Fail(String name) implements ProtocolEvent {}
+
     /** A request to leave the cluster gracefully. */
     record Leave() implements ProtocolEvent {}
 

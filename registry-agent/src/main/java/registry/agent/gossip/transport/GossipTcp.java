@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.protocol.ProtocolEvent;
+import registry.common.harness.DropList;
 import registry.common.limit.ClientQuota;
 import registry.common.util.ByteArrays;
 
@@ -96,6 +97,9 @@ public final class GossipTcp extends TCP {
      */
     @Override
     public @Nullable Object down(Message message) {
+        if (message.getDest() instanceof IpAddress to && DropList.drops(to.getPort())) {
+            return null;
+        }
         if (srv.connectionEstablishedTo(message.getDest())) {
             send(message);
         } else {

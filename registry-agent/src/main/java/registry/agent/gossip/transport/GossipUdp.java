@@ -10,6 +10,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.gossip.protocol.Datagram;
 import registry.agent.gossip.protocol.ProtocolEvent;
+import registry.common.harness.DropList;
 import registry.common.os.ListenException;
 import registry.rpc.encryption.DatagramCipher;
 
@@ -47,6 +48,9 @@ public final class GossipUdp implements AutoCloseable {
     }
 
     void send(Datagram datagram, InetSocketAddress to) {
+        if (DropList.drops(to.getPort())) {
+            return;
+        }
         byte[] bytes = cipher.seal(datagram.encode());
         try {
             socket.send(new DatagramPacket(bytes, bytes.length, to));

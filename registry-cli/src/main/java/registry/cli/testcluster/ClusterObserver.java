@@ -1,0 +1,189 @@
+package registry.cli.testcluster;
+
+import static registry.cli.testcluster.Deadline.require;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import registry.agent.TestCommandReader.Command;
+import registry.api.HealthCheck;
+import registry.cli.testcluster.ClusterLayout.Listener;
+
+/** Finds the leader of a test cluster, and waits until the agents have reacted to a change. */
+record ClusterObserver(List<TestAgent> agents) {
+    /** The {@code Status} of an alive member in {@code /v1/agent/members}. */
+    private static final int ALIVE = 1;
+
+    /** Returns the running agents on the same side of the partition as the given agent. */
+    List<TestAgent> reachableFrom(TestAgent agent) {
+        return agents.stream()
+                .filter(other -> other.group() == agent.group() && other.isRunning())
+                .toList();
+    }
+
+    List<TestAgent> servers() {
+        return agents.stream().filter(TestAgent::isServer).toList();
+    }
+
+    /**
+     * Returns the server that reports itself as the leader, if it reaches a majority of the voters
+     * and they agree. The result is never a server that was just killed, frozen or cut off.
+     */
+    Optional<TestAgent> leader() throws InterruptedException {
+        for (TestAgent server : servers()) {
+            try {
+                if (server.isRunning() && follows(server, server) && hasMajority(server)) {
+                    return Optional.of(server);
+                }
+            } catch (IOException startingOrStopping) {
+                // This server is not the leader, but another one may be.
+            }
+        }
+        return Optional.empty();
+    }
+
+    private boolean hasMajority(TestAgent leader) throws IOException, InterruptedException {
+        List<String> voters =
+                leader.get("/v1/status/peers").valueStream().map(JsonNode::asText).toList();
+        int votes = 0;
+        for (TestAgent agent : reachableFrom(leader)) {
+            if (voters.contains(agent.address(Listener.RPC)) && follows(agent, leader)) {
+                votes++;
+            }
+        }
+        return votes > voters.size() / 2;
+    }
+
+    private static boolean follows(TestAgent agent, TestAgent leader) throws InterruptedException {
+        try {
+            return agent.get("/v1/status/leader").asText().equals(leader.address(Listener.RPC));
+        } catch (IOException startingOrStopping) {
+            return false;
+        }
+    }
+
+    TestAgent requireLeader() throws IOException, InterruptedException {
+        return leader().orElseThrow(() -> new IOException("the cluster has no leader"));
+    }
+
+    /**
+     * Waits until the cluster has recovered as far as the remaining faults allow:
+     *
+     * <ol>
+     *   <li>Every running agent has finished starting, and lists the agents it can reach as alive.
+     *   <li>There is a leader. If a server is still stopped, frozen or cut off, a quorum may be
+     *       impossible. Without a leader, the wait then ends here.
+     *   <li>The leader's agents can read from it, and their {@code serfHealth} checks pass.
+     *   <li>Their catalog nodes and Raft peers belong to their current data directories.
+     * </ol>
+     *
+     * @param expected the agents that must be running; the wait fails if one of them exits
+     * @param isFirstStart whether to skip the last step, because nothing can be outdated yet
+     */
+    void awaitRecovery(List<TestAgent> expected, boolean isFirstStart, Deadline deadline)
+            throws IOException, InterruptedException {
+        for (TestAgent agent : expected) {
+            agent.execute(Command.PING, "", deadline);
+        }
+        for (TestAgent agent : agents.stream().filter(TestAgent::isRunning).toList()) {
+            deadline.await(() -> {
+                expected.forEach(TestAgent::requireAlive);
+                requireAliveMembers(agent);
+            });
+        }
+        deadline.await(() -> {
+            expected.forEach(TestAgent::requireAlive);
+            Optional<TestAgent> leader = leader();
+            if (leader.isEmpty()) {
+                boolean areAllConnected = reachableFrom(agents.getFirst()).containsAll(servers());
+                require(!areAllConnected, "the cluster has no leader");
+                return;
+            }
+            requirePassingNodes(leader.get());
+            if (!isFirstStart) {
+                requireCurrentIdentities(leader.get());
+            }
+        });
+    }
+
+    private void requireAliveMembers(TestAgent agent) throws IOException, InterruptedException {
+        JsonNode members = agent.get("/v1/agent/members");
+        for (TestAgent other : reachableFrom(agent)) {
+            require(isAlive(members, other), "%s does not list %s as alive", agent, other);
+        }
+    }
+
+    private void requirePassingNodes(TestAgent leader) throws IOException, InterruptedException {
+        List<TestAgent> group = reachableFrom(leader);
+        for (TestAgent agent : group) {
+            require(
+                    !agent.isServer() || follows(agent, leader),
+                    "%s does not follow the leader %s",
+                    agent,
+                    leader);
+            List<String> passing = passingNodes(agent);
+            for (TestAgent other : group) {
+                require(passing.contains(other.name()), "serfHealth of %s is not passing", other);
+            }
+        }
+    }
+
+    private void requireCurrentIdentities(TestAgent leader)
+            throws IOException, InterruptedException {
+        JsonNode nodes = leader.get("/v1/catalog/nodes");
+        JsonNode peers = leader.get("/v1/operator/raft/configuration").path("Servers");
+        for (TestAgent agent : reachableFrom(leader)) {
+            String id = nodeId(agent);
+            require(
+                    !find(nodes, "ID", id).isMissingNode(),
+                    "%s has not registered its node",
+                    agent);
+            require(
+                    !agent.isServer() || find(peers, "ID", id).path("Voter").asBoolean(),
+                    "%s is not a voter",
+                    agent);
+        }
+        require(peers.size() <= servers().size(), "a wiped server is still a Raft peer");
+    }
+
+    /** Checks that the leader's agents and the catalog no longer consider an agent alive. */
+    void requireFailed(TestAgent failed, TestAgent leader)
+            throws IOException, InterruptedException {
+        for (TestAgent agent : reachableFrom(leader)) {
+            JsonNode members = agent.get("/v1/agent/members");
+            require(!isAlive(members, failed), "%s still lists %s as alive", agent, failed);
+        }
+        require(
+                !passingNodes(leader).contains(failed.name()),
+                "serfHealth of %s is still passing",
+                failed);
+    }
+
+    private static List<String> passingNodes(TestAgent agent)
+            throws IOException, InterruptedException {
+        return agent.get("/v1/health/state/passing")
+                .valueStream()
+                .filter(check -> check.path("CheckID").asText().equals(HealthCheck.SERF_HEALTH))
+                .map(check -> check.path("Node").asText())
+                .toList();
+    }
+
+    private static boolean isAlive(JsonNode members, TestAgent agent) {
+        return find(members, "Name", agent.name()).path("Status").asInt() == ALIVE;
+    }
+
+    /** Returns the first element whose field has the value, or a missing node. */
+    private static JsonNode find(JsonNode array, String field, String value) {
+        return array.valueStream()
+                .filter(element -> element.path(field).asText().equals(value))
+                .findFirst()
+                .orElse(MissingNode.getInstance());
+    }
+
+    /** Returns the node ID of a running agent. */
+    static String nodeId(TestAgent agent) throws IOException, InterruptedException {
+        return find(agent.get("/v1/agent/members"), "Name", agent.name()).at("/Tags/id").asText();
+    }
+}

@@ -1,0 +1,77 @@
+package registry.test;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import java.io.IOException;
+import java.io.StringWriter;
+import java.io.UncheckedIOException;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * A parsed JSON value: an object's fields, or the text of a scalar. Arrays are skipped, because the
+ * responses that this library reads need none. The published jar contains a relocated copy of the
+ * parser, so that it does not conflict with the application's version of Jackson.
+ */
+record Json(Map<String, Json> fields, String text) {
+    private static final JsonFactory FACTORY = new JsonFactory();
+    private static final Json MISSING = new Json(Map.of(), "");
+
+    /** Returns a field, or an empty value if there is no such field. */
+    Json get(String name) {
+        return fields.getOrDefault(name, MISSING);
+    }
+
+    static Json parse(String json) {
+        try (JsonParser parser = FACTORY.createParser(json)) {
+            return parser.nextToken() == null ? MISSING : read(parser);
+        } catch (IOException e) {
+            throw new UncheckedIOException("invalid JSON: " + json, e);
+        }
+    }
+
+    private static Json read(JsonParser parser) throws IOException {
+        if (parser.currentToken() != JsonToken.START_OBJECT) {
+            String text = parser.getValueAsString("");
+            parser.skipChildren();
+            return new Json(Map.of(), text);
+        }
+        var fields = new LinkedHashMap<String, Json>();
+        for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+            parser.nextToken();
+            fields.put(name, read(parser));
+        }
+        return new Json(fields, "");
+    }
+
+    /** Encodes an object whose values are integers, strings, or nested collections of them. */
+    static String write(Map<String, ?> object) {
+        var text = new StringWriter();
+        try (JsonGenerator out = FACTORY.createGenerator(text)) {
+            out.writeStartObject();
+            for (Map.Entry<String, ?> field : object.entrySet()) {
+                out.writeFieldName(field.getKey());
+                write(field.getValue(), out);
+            }
+            out.writeEndObject();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return text.toString();
+    }
+
+    private static void write(Object value, JsonGenerator out) throws IOException {
+        if (value instanceof Collection<?> elements) {
+            out.writeStartArray();
+            for (Object element : elements) {
+                write(element, out);
+            }
+            out.writeEndArray();
+        } else {
+            out.writeObject(value);
+        }
+    }
+}
