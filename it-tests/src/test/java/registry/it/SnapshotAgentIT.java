@@ -11,6 +11,7 @@ import java.util.Map;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.test.TestCluster;
 
 /** Tests the periodic snapshots that servers save when {@code snapshot_agent} is configured. */
 final class SnapshotAgentIT {
@@ -78,19 +79,22 @@ final class SnapshotAgentIT {
 
     @Test
     void nextServerSavesSnapshotsWhenFirstLeaves() throws Exception {
-        try (Cluster cluster =
-                Cluster.of(3)
-                        .with(
-                                "snapshot_agent",
-                                Map.of(
-                                        "snapshot", Map.of("interval", "1s"),
-                                        "local_storage",
-                                                Map.of("path", dir.resolve("saved").toString())))
-                        .start()) {
+        Path config = dir.resolve("agent.hcl");
+        Files.writeString(
+                config,
+                """
+                leave_on_terminate = true
+                snapshot_agent {
+                  snapshot { interval = "1s" }
+                  local_storage { path = "%s" }
+                }
+                """
+                        .formatted(dir.resolve("saved")));
+        try (TestCluster cluster = TestCluster.of(3, "-clients=0", "-config=" + config).start()) {
             awaitNewerSnapshot(dir);
             // Only the live server whose name sorts first saves snapshots. When that server
             // leaves, the next one must take over.
-            cluster.servers().getFirst().leave();
+            cluster.agent("s1").stop();
             awaitNewerSnapshot(savedSnapshots().getLast());
         }
     }

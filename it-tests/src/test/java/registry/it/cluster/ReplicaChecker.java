@@ -7,9 +7,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.zip.CRC32;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
+import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 import registry.it.Node;
 
@@ -33,25 +35,29 @@ final class ReplicaChecker {
      * a description of each remaining difference, or an empty list if there is none.
      */
     static List<String> differences(Cluster cluster) {
+        return differences(
+                cluster.servers().stream().collect(Collectors.toMap(Node::name, Node::client)));
+    }
+
+    /** Compares the servers with these names and clients; see {@link #differences(Cluster)}. */
+    static List<String> differences(Map<String, RegistryClient> servers) {
         try {
             Awaitility.await()
                     .atMost(CONVERGENCE_TIMEOUT)
                     .pollDelay(0, TimeUnit.MILLISECONDS)
                     .pollInterval(200, TimeUnit.MILLISECONDS)
-                    .until(() -> currentDifferences(cluster).isEmpty());
+                    .until(() -> currentDifferences(servers).isEmpty());
             return List.of();
         } catch (ConditionTimeoutException timeout) {
-            return currentDifferences(cluster);
+            return currentDifferences(servers);
         }
     }
 
-    private static List<String> currentDifferences(Cluster cluster) {
+    private static List<String> currentDifferences(Map<String, RegistryClient> servers) {
         var differences = new ArrayList<String>();
         for (String path : QUERY_PATHS) {
             Map<String, String> fingerprints = new TreeMap<>();
-            for (Node server : cluster.servers()) {
-                fingerprints.put(server.name(), fingerprint(server, path));
-            }
+            servers.forEach((name, server) -> fingerprints.put(name, fingerprint(server, path)));
             if (fingerprints.values().stream().distinct().count() > 1) {
                 differences.add(path + ": " + fingerprints);
             }
@@ -63,9 +69,9 @@ final class ReplicaChecker {
      * Returns the status, index, length and checksum of a response, followed by the body if it is
      * short.
      */
-    private static String fingerprint(Node server, String path) {
+    private static String fingerprint(RegistryClient server, String path) {
         try {
-            var response = server.client().get(path, REQUEST_TIMEOUT);
+            var response = server.get(path, REQUEST_TIMEOUT);
             var checksum = new CRC32();
             checksum.update(response.body());
             return "%d index %d, %d bytes, checksum %08x%s"

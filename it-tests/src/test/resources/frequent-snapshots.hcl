@@ -1,0 +1,1 @@
+raft_snapshot_bytes = 65536
