@@ -41,7 +41,7 @@ SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregist
 # Each fuzz target runs for a quarter of MINUTES.
 FUZZ = dev/fuzz.sh $$((15 * $(MINUTES))) $(SEED)
 MODULES := api-spec registry-common registry-rpc registry-server consul-data registry-agent registry-cli registry-haproxy
-SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
+SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/sbom-add.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
 .PHONY: help build run test verify verify-rest test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
