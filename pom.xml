@@ -369,6 +369,11 @@
             <excludedGroups>${registry.excludedGroups}</excludedGroups>
             <reportsDirectory>${registry.reports}/${project.artifactId}</reportsDirectory>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
+            <!-- Use the same locale as the launcher. -->
+            <environmentVariables>
+              <LC_ALL>C.UTF-8</LC_ALL>
+              <LANGUAGE>en</LANGUAGE>
+            </environmentVariables>
             <systemPropertyVariables>
               <!-- The ArchUnit rules need only the names of third-party classes. -->
               <archunit.resolveMissingDependenciesFromClassPath>false</archunit.resolveMissingDependenciesFromClassPath>

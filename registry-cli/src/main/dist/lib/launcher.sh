@@ -106,12 +106,11 @@ exec_java() {
     main=$1 jar=$2
     shift 2
     set -f
-    # Use one malloc arena to save memory, and use UTF-8 regardless of the locale.
+    # Use one malloc arena to save memory.
     for_java MALLOC_ARENA_MAX "${MALLOC_ARENA_MAX:-1}"
-    case ${LC_ALL:-${LC_CTYPE:-${LANG-}}} in
-        *[Uu][Tt][Ff]8 | *[Uu][Tt][Ff]-8) ;;
-        *) for_java LC_ALL C.UTF-8 ;;
-    esac
+    # Use UTF-8 and English system messages regardless of the locale. SystemError recognizes errors by their message.
+    for_java LC_ALL C.UTF-8
+    for_java LANGUAGE
     # Ignore JVM options that are set for other applications on the host, such as a debug port or a 4 GB heap.
     for_java JAVA_TOOL_OPTIONS
     for_java JDK_JAVA_OPTIONS

@@ -95,7 +95,7 @@ public final class ApiException extends RuntimeException {
 
     /** Returns the error for a cluster without a leader. Consul 1.9.8 uses the same message. */
     public static ApiException noLeader() {
-        return new ApiException(Kind.NO_LEADER, "No cluster leader");
+        return new ApiException(Kind.NO_LEADER, ErrorTexts.NO_LEADER);
     }
 
     /** Returns the error for a request to an unknown datacenter. */

@@ -53,7 +53,7 @@ final class HostSettingsIT {
                         directory.resolve("appliance"));
         Process agent =
                 sandbox.start(
-                        "env JAVA_TOOL_OPTIONS=-XX:NoSuchFlag %s agent -dev -config-file %s"
+                        "env -u LC_ALL LANG=de_DE.UTF-8 LANGUAGE=de JAVA_TOOL_OPTIONS=-XX:NoSuchFlag %s agent -dev -config-file %s"
                                 .formatted(Launcher.registry(), file),
                         log);
         try (sandbox) {
@@ -62,7 +62,9 @@ final class HostSettingsIT {
                         assertThat(checks(sandbox, ".env.Output").lines())
                                 .as(Files.readString(log))
                                 .contains("JAVA_TOOL_OPTIONS=-XX:NoSuchFlag")
-                                .noneMatch(line -> line.matches("(MALLOC_ARENA_MAX|PWD)=.*"));
+                                .contains("LANG=de_DE.UTF-8", "LANGUAGE=de")
+                                .noneMatch(
+                                        line -> line.matches("(MALLOC_ARENA_MAX|PWD|LC_ALL)=.*"));
                         assertThat(checks(sandbox, ".moved.Status")).isEqualTo("passing");
                         assertThat(checks(sandbox, ".old.Status")).isEqualTo("passing");
                     });

@@ -183,6 +183,17 @@ class LauncherIT {
     }
 
     @Test
+    void selectsEnglishSystemMessagesForTheJvm() throws Exception {
+        Path java = Files.writeString(dir.resolve("java"), "#!/bin/sh\nenv\n");
+        assertThat(java.toFile().setExecutable(true)).isTrue();
+        Map<String, String> german =
+                Map.of("REGISTRY_JAVA", java.toString(), "LC_ALL", "de_DE.UTF-8", "LANGUAGE", "de");
+        assertThat(run(HOME, german, "agent").out().lines())
+                .contains("LC_ALL=C.UTF-8")
+                .doesNotContain("LANGUAGE=de");
+    }
+
+    @Test
     void rejectsUnknownCompiler() throws Exception {
         Result result = run(HOME, Map.of("REGISTRY_COMPILER", "c3"), "agent");
         assertThat(result.code()).isOne();

@@ -24,6 +24,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
+import registry.common.os.SystemError;
 
 /**
  * A helper that opens TCP connections with a timeout and reports errors in Go's wording, as Consul
@@ -223,17 +224,13 @@ final class TcpDialer {
         return switch (e) {
             case SocketTimeoutException _ -> "i/o timeout";
             case NoRouteToHostException _ -> "connect: no route to host";
-            case ConnectException _ when messageContains(e, "refused") ->
+            case ConnectException _ when SystemError.CONNECTION_REFUSED.matches(e) ->
                     "connect: connection refused";
-            case IOException _ when messageContains(e, "unreachable") ->
+            case IOException _ when SystemError.NETWORK_UNREACHABLE.matches(e) ->
                     "connect: network is unreachable";
-            case IOException _ when messageContains(e, "reset") -> "read: connection reset by peer";
+            case IOException _ when SystemError.CONNECTION_RESET.matches(e) ->
+                    "read: connection reset by peer";
             default -> String.valueOf(e.getMessage());
         };
-    }
-
-    private static boolean messageContains(IOException e, String word) {
-        String message = e.getMessage();
-        return message != null && message.contains(word);
     }
 }

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import registry.common.os.SystemError;
 
 /**
  * The UDP sockets for one configured address. Resolvers discard a response that does not come from
@@ -79,7 +80,7 @@ final class UdpSockets implements AutoCloseable {
             channel.close();
             // A new IPv6 address cannot be bound until duplicate address detection has finished. A
             // later scan of the host's addresses tries to bind it again.
-            if (!isWildcard || !"Cannot assign requested address".equals(e.getMessage())) {
+            if (!isWildcard || !SystemError.ADDRESS_NOT_AVAILABLE.matches(e)) {
                 throw e;
             }
         }

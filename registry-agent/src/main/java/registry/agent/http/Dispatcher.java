@@ -22,6 +22,7 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.Series;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.common.limit.LogRateLimiter;
 import registry.common.os.DurableFiles;
 import registry.rpc.ApiResponse;
@@ -33,7 +34,7 @@ import registry.rpc.RouteFlag;
  */
 final class Dispatcher {
     private static final Logger LOG = LoggerFactory.getLogger(Dispatcher.class);
-    private static final byte[] UNKNOWN_TOKEN = "ACL not found".getBytes(UTF_8);
+    private static final byte[] UNKNOWN_TOKEN = ErrorTexts.ACL_NOT_FOUND.getBytes(UTF_8);
     private final AgentConfig config;
     private final AclCache tokens;
     private final LogRateLimiter unknownTokenLog = new LogRateLimiter(Duration.ofSeconds(5));

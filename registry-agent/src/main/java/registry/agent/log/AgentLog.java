@@ -26,6 +26,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +60,13 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                     // The transport's warnings are redundant, because the failure detector logs
                     // unreachable members.
                     "registry.agent.gossip.transport.GossipTcp");
+
+    /** The formats of the JRaft messages that {@link FailoverFilter} drops. */
+    static final Set<String> FAILOVER_ERRORS =
+            Set.of(
+                    "Fail to add a replicator, peer={}.",
+                    "Fail to add a learner replicator, peer={}.",
+                    "Node {} start the learner replicator failed, peer={}.");
 
     private static final String AGENT_LOGGER = "registry";
     private static final String JETTY = "org.eclipse.jetty";
@@ -258,14 +266,14 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
      * Wraps plain output, such as the startup banner or a library's message, in a JSON log line.
      * Output that starts with a brace is returned unchanged, and blank output is dropped.
      */
-    public static byte[] jsonLine(byte[] text) {
+    public static byte[] jsonLine(byte[] text, boolean isStderr) {
         String message = new String(text, StandardCharsets.UTF_8).strip();
         if (message.isEmpty() || text[0] == '{') {
             return message.isEmpty() ? new byte[0] : text;
         }
         Logger logger =
                 ((LoggerContext) LoggerFactory.getILoggerFactory()).getLogger(AgentLog.class);
-        Level level = message.contains("Error") ? Level.ERROR : Level.INFO;
+        Level level = isStderr ? Level.ERROR : Level.INFO;
         var event = new LoggingEvent("", logger, level, message, null, null);
         return line(event, true).getBytes(StandardCharsets.UTF_8);
     }
@@ -362,9 +370,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                     level == Level.ERROR
                             && format != null
                             && logger.getName().startsWith(RAFT)
-                            && (format.startsWith("Fail to add a replicator")
-                                    || format.startsWith("Fail to add a learner replicator")
-                                    || format.contains("start the learner replicator failed"));
+                            && FAILOVER_ERRORS.contains(format);
             return isExpected && !logger.isDebugEnabled() ? FilterReply.DENY : FilterReply.NEUTRAL;
         }
     }

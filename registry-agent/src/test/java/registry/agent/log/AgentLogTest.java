@@ -1,7 +1,12 @@
 package registry.agent.log;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class AgentLogTest {
@@ -26,5 +31,27 @@ class AgentLogTest {
         assertThat(AgentLog.subsystem("registry.agent.http.HttpApi")).isEqualTo("agent.http");
         assertThat(AgentLog.subsystem("registry.server.raft.RaftSnapshotStore"))
                 .isEqualTo("agent.server.raft");
+    }
+
+    @Test
+    void jraftContainsFilteredMessages() throws IOException {
+        var constants = new StringBuilder();
+        for (String name : List.of("NodeImpl", "NodeImpl$ConfigurationCtx")) {
+            String resource = "/com/alipay/sofa/jraft/core/" + name + ".class";
+            try (InputStream code = AgentLog.class.getResourceAsStream(resource)) {
+                constants.append(new String(code.readAllBytes(), ISO_8859_1));
+            }
+        }
+        assertThat(AgentLog.FAILOVER_ERRORS).allMatch(constants.toString()::contains);
+    }
+
+    @Test
+    void levelOfPlainOutputDependsOnlyOnItsStream() {
+        assertThat(AgentLog.jsonLine("Node name: 'Error'".getBytes(UTF_8), false))
+                .asString(UTF_8)
+                .contains("\"@level\":\"info\"");
+        assertThat(AgentLog.jsonLine("==> stopping server".getBytes(UTF_8), true))
+                .asString(UTF_8)
+                .contains("\"@level\":\"error\"");
     }
 }

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import registry.api.ErrorTexts;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -56,7 +57,7 @@ public final class AclCommands {
         String path = "/v1/acl/bootstrap";
         Response response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
         for (int i = 0;
-                i < MAX_BOOTSTRAP_RETRIES && response.text().contains("No cluster leader");
+                i < MAX_BOOTSTRAP_RETRIES && response.text().contains(ErrorTexts.NO_LEADER);
                 i++) {
             if (i == 0) {
                 terminal.printError("Waiting for the servers to elect a leader ...");

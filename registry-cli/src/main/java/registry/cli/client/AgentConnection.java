@@ -1,6 +1,7 @@
 package registry.cli.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -19,6 +20,7 @@ import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import registry.api.ErrorTexts;
 import registry.api.compat.GoBool;
 import registry.api.json.Json;
 import registry.cli.terminal.CommandException;
@@ -29,6 +31,7 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.GoUrl;
 import registry.common.os.DurableFiles;
+import registry.common.os.SystemError;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
@@ -326,20 +329,20 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     private String advice(Response response) {
-        if (response.text().strip().equals("ACL not found")) {
+        if (response.text().strip().equals(ErrorTexts.ACL_NOT_FOUND)) {
             return "\nThe token does not exist. It may have been deleted or may have expired.";
         }
-        if (response.text().startsWith("ACL not found:")) {
+        if (response.text().startsWith(ErrorTexts.ACL_NOT_FOUND + ":")) {
             return ""; // The message already names the missing object, such as an auth method.
         }
-        if (response.text().contains("reset index")) {
+        if (response.text().contains(ErrorTexts.ACL_RESET_INDEX)) {
             return "\nIf the bootstrap token is lost, write the reset index to the file "
                     + "acl-bootstrap-reset in the leader's data directory and try again.";
         }
         if (response.status() == 403 && isAnonymous) {
             return "\nThis request requires an ACL token" + missingTokenHint();
         }
-        return response.text().contains("No cluster leader")
+        return response.text().contains(ErrorTexts.NO_LEADER)
                 ? ("\n" + summary().path("Message").asText()).stripTrailing()
                 : "";
     }
@@ -355,16 +358,16 @@ public final class AgentConnection implements AutoCloseable {
         GoUrl url = GoUrl.parse(agent.toString());
         String host = url.host();
         int port = url.port();
-        String message = String.valueOf(failure.getMessage());
         return switch (failure) {
             case UnknownHostException e -> "dial tcp: lookup %s: no such host".formatted(host);
-            case SocketTimeoutException e when message.startsWith("Connect") ->
+            case SocketTimeoutException e when SystemError.CONNECT_TIMEOUT.matches(e) ->
                     "dial tcp %s:%d: i/o timeout".formatted(resolveAddress(host), port);
             case SocketTimeoutException e -> "context deadline exceeded";
             case ConnectException e ->
                     "dial tcp %s:%d: connect: connection refused"
                             .formatted(resolveAddress(host), port);
-            default -> message.contains("end of file") ? "EOF" : message;
+            case EOFException e -> "EOF";
+            default -> String.valueOf(failure.getMessage());
         };
     }
 

@@ -16,7 +16,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
-import java.util.function.UnaryOperator;
 
 /**
  * A log output that never blocks the caller. A dedicated thread performs the writes. If the
@@ -27,10 +26,16 @@ public final class AsyncLogStream extends OutputStream {
     private static final int MAX_QUEUED_WRITES = 1_000;
     private static final Queue<AsyncLogStream> INSTANCES = new ConcurrentLinkedQueue<>();
 
-    private static volatile UnaryOperator<byte[]> transformer = UnaryOperator.identity();
+    private static volatile Transformer transformer = (text, _) -> text;
+
+    /** A function that rewrites the data of each write. */
+    public interface Transformer {
+        byte[] apply(byte[] text, boolean isStderr);
+    }
 
     private final OutputStream out;
     private final LongConsumer onDropped;
+    private final boolean isStderr;
     private final AtomicLong dropped = new AtomicLong();
     private final ThreadPoolExecutor writer =
             new ThreadPoolExecutor(
@@ -50,13 +55,18 @@ public final class AsyncLogStream extends OutputStream {
      *     drained. The callback may write to the log.
      */
     public AsyncLogStream(OutputStream out, LongConsumer onDropped) {
+        this(out, onDropped, false);
+    }
+
+    private AsyncLogStream(OutputStream out, LongConsumer onDropped, boolean isStderr) {
+        this.isStderr = isStderr;
         this.out = out;
         this.onDropped = onDropped;
         INSTANCES.add(this);
     }
 
     /** Sets a transformation that all streams apply to each write. */
-    public static void setTransformer(UnaryOperator<byte[]> newTransformer) {
+    public static void setTransformer(Transformer newTransformer) {
         transformer = newTransformer;
     }
 
@@ -68,7 +78,11 @@ public final class AsyncLogStream extends OutputStream {
     }
 
     private static PrintStream printer(FileDescriptor descriptor, LongConsumer onDropped) {
-        var output = new AsyncLogStream(new FileOutputStream(descriptor), onDropped);
+        var output =
+                new AsyncLogStream(
+                        new FileOutputStream(descriptor),
+                        onDropped,
+                        descriptor == FileDescriptor.err);
         return new PrintStream(output, false, StandardCharsets.UTF_8);
     }
 
@@ -102,7 +116,7 @@ public final class AsyncLogStream extends OutputStream {
 
     private void writeNow(byte[] text) {
         try {
-            out.write(transformer.apply(text));
+            out.write(transformer.apply(text, isStderr));
         } catch (IOException e) {
             dropped.incrementAndGet();
             return;

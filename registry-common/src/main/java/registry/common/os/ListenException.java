@@ -24,19 +24,19 @@ public final class ListenException extends IOException {
                                 network,
                                 address,
                                 port,
-                                withRemedy(String.valueOf(cause.getMessage()))),
+                                cause.getMessage() + remedy(cause)),
                 cause);
     }
 
-    private static String withRemedy(String reason) {
-        return switch (reason) {
-            case "Address already in use" ->
-                    reason + "; stop the process that uses the port, or choose another port";
-            case "Cannot assign requested address" ->
-                    reason + "; use the address of one of this host's network interfaces";
-            case "Permission denied" ->
-                    reason + "; ports below 1024 require root or CAP_NET_BIND_SERVICE";
-            default -> reason;
-        };
+    private static String remedy(Throwable cause) {
+        if (SystemError.ADDRESS_IN_USE.matches(cause)) {
+            return "; stop the process that uses the port, or choose another port";
+        }
+        if (SystemError.ADDRESS_NOT_AVAILABLE.matches(cause)) {
+            return "; use the address of one of this host's network interfaces";
+        }
+        return SystemError.PERMISSION_DENIED.matches(cause)
+                ? "; ports below 1024 require root or CAP_NET_BIND_SERVICE"
+                : "";
     }
 }

@@ -203,11 +203,11 @@ public final class ClientTls {
             return error;
         }
         String message = String.valueOf(failure.getMessage());
-        if (message.contains("Unsupported or unrecognized SSL message")) {
+        if (TlsError.PLAINTEXT_PEER.matches(failure)) {
             return "http: server gave HTTP response to HTTPS client: %s does not use TLS"
                     .formatted(agent.getRawAuthority());
         }
-        if (message.contains("handshake_failure") || message.contains("protocol_version")) {
+        if (TlsError.NO_COMMON_PARAMETERS.matches(failure)) {
             return "tls: handshake failure: check that the agent has a certificate and shares "
                     + "a TLS version and a cipher suite with this client";
         }
@@ -215,7 +215,7 @@ public final class ClientTls {
                 failure instanceof ConnectException
                         || failure instanceof UnknownHostException
                         || failure instanceof SocketTimeoutException;
-        boolean rejected = message.contains("fatal alert");
+        boolean rejected = TlsError.ALERT_RECEIVED.matches(failure);
         if (unreachable || accepted && !rejected) {
             return null;
         }

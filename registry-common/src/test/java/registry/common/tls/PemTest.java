@@ -11,7 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class PemTest {
     /** A key in the format that {@code openssl ecparam -genkey} writes. */
-    private static final String KEY =
+    static final String KEY =
             """
             -----BEGIN EC PARAMETERS-----
             BggqhkjOPQMBBw==
@@ -23,7 +23,7 @@ class PemTest {
             -----END EC PRIVATE KEY-----
             """;
 
-    private static final String CERTIFICATE =
+    static final String CERTIFICATE =
             """
             -----BEGIN CERTIFICATE-----
             MIIBcDCCARWgAwIBAgIUIX3AY3L16HCeMyYnihxHosT6gBgwCgYIKoZIzj0EAwIw

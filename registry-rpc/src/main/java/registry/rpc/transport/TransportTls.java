@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.tls.CipherSuites;
+import registry.common.tls.TlsError;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 import registry.rpc.encryption.Admission;
@@ -231,11 +232,12 @@ public final class TransportTls {
      */
     HandshakeRejectedException toRejection(SSLException failure) {
         String reason = String.valueOf(failure.getMessage());
-        if (reason.contains("fatal alert")) {
+        if (TlsError.ALERT_RECEIVED.matches(failure)) {
+            String alert = TlsError.alertName(failure);
             reason =
                     config.certificate == null
                             ? "the peer sent the TLS alert "
-                                    + reason.substring(reason.lastIndexOf(' ') + 1)
+                                    + alert
                                     + "; if the peer requires a client certificate, set cert_file "
                                     + "and key_file on this node, or set auto_encrypt.allow_tls on "
                                     + "the servers"
@@ -244,10 +246,7 @@ public final class TransportTls {
                                     .orElse(
                                             ("the peer rejected this node's TLS settings or "
                                                             + "the certificate in %s (TLS alert %s)")
-                                                    .formatted(
-                                                            config.certificate,
-                                                            reason.substring(
-                                                                    reason.lastIndexOf(' ') + 1)));
+                                                    .formatted(config.certificate, alert));
         }
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             String message = String.valueOf(cause.getMessage());
@@ -256,7 +255,7 @@ public final class TransportTls {
                         case CertificateExpiredException e -> "has expired: " + message;
                         case CertificateNotYetValidException e -> "is not valid yet: " + message;
                         case CertPathBuilderException e -> "is not signed by a CA in " + config.ca;
-                        case CertificateException e when message.startsWith("No ") ->
+                        case CertificateException e when TlsError.NAME_MISMATCH.matches(e) ->
                                 "is not valid for " + serverName;
                         default -> "";
                     };

@@ -16,6 +16,7 @@ import registry.api.AclReplication;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
@@ -405,7 +406,7 @@ public record AclEndpoint(
      * does.
      */
     private static Object orNotFound(@Nullable Object object) {
-        return object == null ? ApiResponse.text(403, "ACL not found") : object;
+        return object == null ? ApiResponse.text(403, ErrorTexts.ACL_NOT_FOUND) : object;
     }
 
     /** Serves {@code /v1/acl/token/ACCESSOR}. */

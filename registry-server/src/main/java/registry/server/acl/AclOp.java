@@ -9,6 +9,7 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.json.Json;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
@@ -72,8 +73,8 @@ public sealed interface AclOp<T> extends Op<T> {
             if (last != 0 && reset == 0) {
                 throw new ApiException(
                         ApiException.Kind.FORBIDDEN,
-                        "Permission denied: ACL bootstrap no longer allowed (reset index: %d)"
-                                .formatted(last));
+                        "Permission denied: ACL bootstrap no longer allowed (%s: %d)"
+                                .formatted(ErrorTexts.ACL_RESET_INDEX, last));
             }
         }
 

@@ -10,6 +10,7 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.Node;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
@@ -128,7 +129,7 @@ public final class StateTokenResolver implements TokenResolver {
             token = AclTables.newToken(Authorizer.UNKNOWN_ACCESSOR, "", "", AclGrants.NONE, "");
         }
         if (token == null) {
-            throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
+            throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
         }
         return token;
     }

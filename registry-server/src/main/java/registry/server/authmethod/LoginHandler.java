@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.UUID;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
@@ -57,7 +58,10 @@ final class LoginHandler {
         if (method == null) {
             throw new ApiException(
                     ApiException.Kind.FORBIDDEN,
-                    "ACL not found: auth method \"" + login.authMethod() + "\" not found");
+                    ErrorTexts.ACL_NOT_FOUND
+                            + ": auth method \""
+                            + login.authMethod()
+                            + "\" not found");
         }
         AuthMethodEndpoint.requireLocalityAllowed(server, method);
         JwtVerifier.Verified jwt = verifiers.get(method).verify(login.bearerToken().strip());
@@ -79,7 +83,7 @@ final class LoginHandler {
     ApiResponse logout(State state, ServerRequest request) throws InterruptedException {
         AclToken token = AclTables.bySecret(state, request.token());
         if (token == null) {
-            throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
+            throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
         }
         if (token.authMethod().isEmpty()) {
             throw Denials.of("the token was not created by a login");

@@ -12,6 +12,12 @@ import registry.api.ApiException.Kind;
  * command.
  */
 final class Proposal extends CompletableFuture<Object> implements Closure {
+    // JRaft uses the same status codes for commands that may have entered the log. Only these
+    // messages show that it has rejected a command.
+    static final String TRANSFERRING = "Is transferring leadership.";
+    static final String NOT_LEADER = "Is not leader.";
+    static final String STALE_TERM_PREFIX = "expected_term=";
+
     private final int bytes;
     private final IntConsumer onDone;
     private final long startNanos = System.nanoTime();
@@ -61,10 +67,10 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     static ApiException toApiException(Status status) {
         String message = String.valueOf(status.getErrorMsg());
         return switch (status.getRaftError()) {
-            case EBUSY -> message.contains("transferring") ? ApiException.noLeader() : overloaded();
+            case EBUSY -> message.equals(TRANSFERRING) ? ApiException.noLeader() : overloaded();
             case ENODESHUTDOWN -> ApiException.noLeader();
             case EPERM ->
-                    message.equals("Is not leader.") || message.startsWith("expected_term=")
+                    message.equals(NOT_LEADER) || message.startsWith(STALE_TERM_PREFIX)
                             ? ApiException.noLeader()
                             : unknownOutcome(message);
             default -> unknownOutcome(message);

@@ -152,12 +152,8 @@ public final class SnapshotArchive {
             throw new IOException("failed to decompress snapshot: gzip: invalid data", e);
         } catch (EOFException e) {
             throw new IOException("failed to decompress snapshot: unexpected EOF", e);
-        } catch (UncheckedIOException | IllegalArgumentException e) {
+        } catch (IOException | UncheckedIOException | IllegalArgumentException e) {
             throw new IOException("failed to read snapshot: " + e.getMessage(), e);
-        } catch (IOException e) {
-            throw String.valueOf(e.getMessage()).startsWith("failed to ")
-                    ? e
-                    : new IOException("failed to read snapshot: " + e.getMessage(), e);
         }
     }
 

@@ -37,6 +37,7 @@ import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DiskIo;
+import registry.common.os.SystemError;
 import registry.common.util.ByteArrays;
 
 /**
@@ -208,7 +209,7 @@ public class NodeStore implements AutoCloseable {
         Status status = e.getStatus();
         boolean damaged =
                 status != null && status.getCode() == Status.Code.Corruption
-                        || String.valueOf(e.getMessage()).contains("No such file");
+                        || SystemError.NO_SUCH_FILE.matches(e);
         return damaged ? new DamagedDatabaseException(message, e) : new IOException(message, e);
     }
 

@@ -10,6 +10,7 @@ import org.eclipse.jetty.io.ssl.SslHandshakeListener;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.limit.LogRateLimiter;
+import registry.common.tls.TlsError;
 
 /** A listener that enforces the TLS handshake timeout and logs failed handshakes. */
 final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeListener {
@@ -55,10 +56,9 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     }
 
     private static String reason(Throwable failure) {
-        String message = String.valueOf(failure.getMessage());
-        return message.contains("Empty client certificate chain")
+        return TlsError.NO_CLIENT_CERTIFICATE.matches(failure)
                 ? "the client sent no client certificate, but verify_incoming or "
                         + "verify_incoming_https requires one"
-                : message;
+                : String.valueOf(failure.getMessage());
     }
 }

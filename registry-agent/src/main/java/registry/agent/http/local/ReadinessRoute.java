@@ -4,6 +4,7 @@ import java.util.Optional;
 import registry.agent.config.AgentConfig;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
+import registry.api.ErrorTexts;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.Freshness;
@@ -34,7 +35,7 @@ record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress) {
 
     ApiResponse check() {
         if (servers.leader().isEmpty()) {
-            return ApiResponse.text(503, "No cluster leader");
+            return ApiResponse.text(503, ErrorTexts.NO_LEADER);
         }
         if (rpcAddress.isPresent()) {
             if (servers.freshness() != Freshness.CURRENT) {

@@ -22,6 +22,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.json.Json;
 import registry.api.json.Strings;
 import registry.rpc.ApiResponse;
@@ -243,7 +244,7 @@ public final class AclCache {
         CachedToken cached = tokens.get(secret);
         Authorizer authorizer = cached == null ? null : cached.currentAuthorizer();
         if (authorizer == null) {
-            throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
+            throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
         }
         return authorizer;
     }
