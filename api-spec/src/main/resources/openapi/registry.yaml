@@ -2401,7 +2401,7 @@ paths:
       tags: [acl]
       summary: Set an agent token
       description: |-
-        Sets one of the tokens that the agent uses for its own requests. The token persists across restarts.
+        Sets one of the tokens that the agent uses for its own requests. Unless `acl.enable_token_persistence` is set, the token lasts until the next reload or restart.
 
         Required ACL: `agent:write`.
       requestBody:

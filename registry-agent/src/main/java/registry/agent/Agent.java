@@ -41,6 +41,7 @@ import registry.agent.snapshot.SnapshotStore;
 import registry.agent.token.AgentTokenClient;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
+import registry.agent.token.NodeClient;
 import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.api.Member;
@@ -169,7 +170,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     config,
                                     storage.node,
                                     storage.localStore,
-                                    withToken(servers, AgentTokenType.AGENT),
+                                    new NodeClient(servers, storage.tokens, config.node().name()),
                                     this::serviceToken,
                                     timers,
                                     new Random()));

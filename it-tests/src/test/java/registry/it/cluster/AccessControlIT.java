@@ -109,6 +109,8 @@ final class AccessControlIT {
                 true,
                 "default_policy",
                 policy,
+                "enable_token_persistence",
+                true,
                 "tokens",
                 Map.of("initial_management", MANAGEMENT_TOKEN));
     }
@@ -121,6 +123,7 @@ final class AccessControlIT {
                         .clients(2)
                         .later(1)
                         .with("encrypt", GOSSIP_KEY)
+                        .with("acl", Map.of("enable_token_persistence", true))
                         .token(MANAGEMENT_TOKEN);
         try (Cluster cluster = plan.start()) {
             Node newServer = cluster.node("s4");

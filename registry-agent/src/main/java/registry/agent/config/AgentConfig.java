@@ -6,7 +6,6 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -14,7 +13,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
-import registry.agent.token.AgentTokenType;
+import registry.agent.token.AgentTokens;
 import registry.api.Locality;
 import registry.api.Node;
 import registry.api.compat.ConsulVersion;
@@ -164,7 +163,7 @@ public record AgentConfig(
      * The ACL settings. The value of {@code downPolicy} is {@code extend-cache}, {@code
      * async-cache}, {@code allow} or {@code deny}.
      */
-    public record Acl(AclConfig server, String downPolicy, Map<AgentTokenType, String> tokens) {}
+    public record Acl(AclConfig server, String downPolicy, AgentTokens.Config tokens) {}
 
     /** The owner and mode of Unix sockets. An empty value keeps the system's default. */
     public record UnixSockets(String user, String group, String mode) {

@@ -16,8 +16,9 @@ import registry.common.os.DiskIo;
 import registry.common.os.DurableFiles;
 
 /**
- * This agent's ACL tokens. Tokens set through the HTTP API override those in the configuration, and
- * are persisted in an owner-only file in the data directory. This class is thread-safe.
+ * This agent's ACL tokens. Tokens set through the HTTP API override those in the configuration.
+ * They last until the next reload or restart, unless persistence is enabled. This class is
+ * thread-safe.
  */
 public final class AgentTokens {
     private static final Logger log = LoggerFactory.getLogger(AgentTokens.class);
@@ -34,20 +35,28 @@ public final class AgentTokens {
 
     // These maps are never modified, only replaced, so requests can read them without locking.
     private volatile Map<AgentTokenType, String> overrides = Map.of();
-    private volatile Map<AgentTokenType, String> configured;
+    private volatile Config config;
+
+    /**
+     * The token settings.
+     *
+     * @param secrets the configured secrets; an empty string means no token
+     * @param persist whether tokens that are set through the HTTP API are stored in an owner-only
+     *     file in the data directory
+     */
+    public record Config(Map<AgentTokenType, String> secrets, boolean persist) {}
 
     /**
      * Loads the persisted tokens, and creates the node secret if it does not exist.
      *
-     * @param configured the secrets from the configuration; an empty string means no token
      * @throws IOException if an existing file cannot be read or the node secret cannot be written
      */
-    public AgentTokens(Path dataDir, Map<AgentTokenType, String> configured) throws IOException {
+    public AgentTokens(Path dataDir, Config config) throws IOException {
         this.file = dataDir.resolve(TOKENS_FILE);
         this.aclMarker = dataDir.resolve(ACL_MARKER_FILE);
-        this.configured = configured;
+        this.config = config;
         this.nodeSecret = nodeSecret(dataDir.resolve(NODE_SECRET_FILE));
-        if (Files.exists(file)) {
+        if (config.persist() && Files.exists(file)) {
             read();
         }
     }
@@ -76,7 +85,7 @@ public final class AgentTokens {
                     .filter(type -> !secret.isEmpty())
                     .ifPresent(type -> {
                         loaded.put(type, secret);
-                        if (!configured.getOrDefault(type, "").isEmpty()) {
+                        if (!config.secrets().getOrDefault(type, "").isEmpty()) {
                             log.warn(
                                     "token set through the HTTP API overrides the token "
                                             + "in the configuration; to remove the "
@@ -122,27 +131,25 @@ public final class AgentTokens {
     }
 
     /**
-     * Returns the secret for a token type, or an empty string if there is none. The agent token
-     * falls back to the node secret. The DNS and service registration tokens fall back to the
-     * default token.
+     * Returns the secret for a token type, or an empty string if there is none. The agent, DNS and
+     * service registration tokens fall back to the default token.
      */
     public String secret(AgentTokenType type) {
         String secret = overrides.get(type);
         if (secret == null) {
-            secret = configured.getOrDefault(type, "");
+            secret = config.secrets().getOrDefault(type, "");
         }
         if (!secret.isEmpty()) {
             return secret;
         }
         return switch (type) {
-            case AGENT -> nodeSecret;
-            case DNS, CONFIG_FILE_SERVICE_REGISTRATION -> secret(AgentTokenType.DEFAULT);
+            case AGENT, DNS, CONFIG_FILE_SERVICE_REGISTRATION -> secret(AgentTokenType.DEFAULT);
             default -> "";
         };
     }
 
     /**
-     * Sets a token and persists it.
+     * Sets a token, and persists it if persistence is enabled.
      *
      * @param secret the new secret, or an empty string to revert to the configured token
      * @throws IOException if the token cannot be persisted, in which case the previous token stays
@@ -156,7 +163,9 @@ public final class AgentTokens {
         } else {
             next.put(type, secret);
         }
-        write(next);
+        if (config.persist()) {
+            write(next);
+        }
         overrides = Map.copyOf(next);
     }
 
@@ -166,8 +175,11 @@ public final class AgentTokens {
         DurableFiles.replace(file, Json.writePretty(byName));
     }
 
-    /** Replaces the configured tokens after a configuration reload. */
-    public void reload(Map<AgentTokenType, String> next) {
-        configured = next;
+    /** Applies the settings of a reloaded configuration. */
+    public synchronized void reload(Config next) {
+        if (!next.persist()) {
+            overrides = Map.of();
+        }
+        config = next;
     }
 }

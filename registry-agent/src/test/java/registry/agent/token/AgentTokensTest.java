@@ -16,33 +16,35 @@ final class AgentTokensTest {
     @Test
     void persistsHttpTokenInOwnerOnlyFile() throws IOException {
         Map<AgentTokenType, String> configured = Map.of(AgentTokenType.AGENT, "file");
-        new AgentTokens(dir, configured).set(AgentTokenType.AGENT, "http");
+        new AgentTokens(dir, persisted(configured)).set(AgentTokenType.AGENT, "http");
 
-        var restarted = new AgentTokens(dir, configured);
+        var restarted = new AgentTokens(dir, persisted(configured));
 
         assertThat(restarted.secret(AgentTokenType.AGENT)).isEqualTo("http");
         assertThat(Files.getPosixFilePermissions(dir.resolve("acl-tokens.json")))
                 .isEqualTo(PosixFilePermissions.fromString("rw-------"));
 
         restarted.set(AgentTokenType.AGENT, "");
-        assertThat(new AgentTokens(dir, configured).secret(AgentTokenType.AGENT)).isEqualTo("file");
+        assertThat(new AgentTokens(dir, persisted(configured)).secret(AgentTokenType.AGENT))
+                .isEqualTo("file");
     }
 
     @Test
-    void fallsBackToDefaultTokenForDnsAndNodeSecretForAgent() throws IOException {
-        var tokens = new AgentTokens(dir, Map.of(AgentTokenType.DEFAULT, "d"));
+    void fallsBackToDefaultTokenForDnsAndAgent() throws IOException {
+        var tokens = new AgentTokens(dir, persisted(Map.of(AgentTokenType.DEFAULT, "d")));
 
-        assertThat(tokens.secret(AgentTokenType.AGENT)).hasSize(36);
+        assertThat(tokens.secret(AgentTokenType.AGENT)).isEqualTo("d");
         assertThat(tokens.secret(AgentTokenType.DNS)).isEqualTo("d");
         assertThat(tokens.secret(AgentTokenType.AGENT_RECOVERY)).isEmpty();
     }
 
     @Test
     void nodeSecretIsStablePerDataDirectory() throws IOException {
-        String secret = new AgentTokens(dir, Map.of()).nodeSecret();
+        String secret = new AgentTokens(dir, persisted(Map.of())).nodeSecret();
 
-        assertThat(new AgentTokens(dir, Map.of()).nodeSecret()).isEqualTo(secret);
-        assertThat(new AgentTokens(dir.resolve("new"), Map.of()).nodeSecret()).isNotEqualTo(secret);
+        assertThat(new AgentTokens(dir, persisted(Map.of())).nodeSecret()).isEqualTo(secret);
+        assertThat(new AgentTokens(dir.resolve("new"), persisted(Map.of())).nodeSecret())
+                .isNotEqualTo(secret);
         assertThat(Files.getPosixFilePermissions(dir.resolve("acl-node-secret")))
                 .isEqualTo(PosixFilePermissions.fromString("rw-------"));
     }
@@ -53,9 +55,29 @@ final class AgentTokensTest {
                 dir.resolve("acl-tokens.json"),
                 "{\"agent\":\"a\",\"agent_master\":\"m\",\"default\":\"\"}");
 
-        var tokens = new AgentTokens(dir, Map.of(AgentTokenType.DEFAULT, "d"));
+        var tokens = new AgentTokens(dir, persisted(Map.of(AgentTokenType.DEFAULT, "d")));
 
         assertThat(tokens.secret(AgentTokenType.AGENT_RECOVERY)).isEqualTo("m");
         assertThat(tokens.secret(AgentTokenType.DEFAULT)).isEqualTo("d");
+    }
+
+    @Test
+    void httpTokenLastsUntilReloadOrRestartWithoutPersistence() throws IOException {
+        var config = new AgentTokens.Config(Map.of(AgentTokenType.AGENT, "file"), false);
+        var tokens = new AgentTokens(dir, config);
+
+        tokens.set(AgentTokenType.AGENT, "http");
+
+        assertThat(tokens.secret(AgentTokenType.AGENT)).isEqualTo("http");
+        assertThat(dir.resolve("acl-tokens.json")).doesNotExist();
+        tokens.reload(config);
+        assertThat(tokens.secret(AgentTokenType.AGENT)).isEqualTo("file");
+
+        new AgentTokens(dir, persisted(Map.of())).set(AgentTokenType.AGENT, "stored");
+        assertThat(new AgentTokens(dir, config).secret(AgentTokenType.AGENT)).isEqualTo("file");
+    }
+
+    private static AgentTokens.Config persisted(Map<AgentTokenType, String> secrets) {
+        return new AgentTokens.Config(secrets, true);
     }
 }

@@ -86,7 +86,7 @@ public final class CompiledPolicy {
     /**
      * Returns whether the rules grant a permission, ignoring warn mode. Does not record a denial.
      */
-    boolean grants(Permission permission) {
+    public boolean grants(Permission permission) {
         return decidingRule(permission).access().includes(permission.access());
     }
 

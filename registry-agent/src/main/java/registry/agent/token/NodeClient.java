@@ -1,0 +1,71 @@
+package registry.agent.token;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.ResolvedToken;
+import registry.rpc.acl.Resource;
+import registry.server.acl.AclEndpoint;
+
+/**
+ * A server client for the requests that the agent sends on behalf of its own node. A request that
+ * has no token is sent with the agent token or, as in Consul, with the default token. The node's
+ * automatic identity is used if neither is set, or if it has a permission that the default token
+ * lacks.
+ *
+ * <p>The permissions are looked up before the request is sent, because a denied read cannot be
+ * detected: the servers respond as if the node did not exist.
+ */
+public record NodeClient(ServerClient serverClient, AgentTokens tokens, String node)
+        implements ServerClient.Forwarding {
+    @Override
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
+        return serverClient.call(
+                request.token().isEmpty() ? request.withToken(secretFor(request)) : request);
+    }
+
+    /** Returns null, because selecting the token may block. */
+    @Override
+    public @Nullable ApiResponse tryQuery(ServerRequest request) {
+        return null;
+    }
+
+    private String secretFor(ServerRequest request) throws InterruptedException {
+        String secret = tokens.secret(AgentTokenType.AGENT);
+        String identity = tokens.nodeSecret();
+        if (secret.isEmpty()) {
+            return identity;
+        }
+        List<Permission> required =
+                request.isWrite()
+                        ? List.of(Permission.write(Resource.NODE, node))
+                        : List.of(
+                                Permission.read(Resource.NODE, node),
+                                Permission.read(Resource.SERVICE, ""));
+        boolean isDefault = secret.equals(tokens.secret(AgentTokenType.DEFAULT));
+        return isDefault && !grants(secret, required) && grants(identity, required)
+                ? identity
+                : secret;
+    }
+
+    private boolean grants(String secret, List<Permission> required) throws InterruptedException {
+        try {
+            ApiResponse token =
+                    serverClient.call(ServerRequest.of(AclEndpoint.GRANT).withToken(secret));
+            CompiledPolicy rules = Json.read(token.body(), ResolvedToken.class).rules();
+            return required.stream().allMatch(rules::grants);
+        } catch (ApiException e) {
+            return switch (e.kind()) {
+                case ACL_DISABLED -> true;
+                case FORBIDDEN -> false;
+                default -> throw e;
+            };
+        }
+    }
+}
