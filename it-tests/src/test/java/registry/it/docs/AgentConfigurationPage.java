@@ -121,7 +121,8 @@ final class AgentConfigurationPage {
         page.heading(2, "Rejected keys")
                 .paragraph(
                         "These Consul keys enable features that registry does not support."
-                                + " If you set one of them to a non-default value, the agent fails to start.")
+                                + " If you set one of them to a non-default value, the agent fails to start."
+                                + " If the key belongs to a service or check, the agent starts without that definition and logs a warning.")
                 .table(
                         reasons(settings.stream().filter(Setting::isRejected).toList()),
                         "Key",

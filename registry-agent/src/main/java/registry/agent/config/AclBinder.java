@@ -5,8 +5,10 @@ import static registry.agent.config.ConfigException.throwIf;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import registry.agent.config.AgentConfig.Acl;
 import registry.agent.token.AgentTokenType;
+import registry.agent.token.AgentTokens;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
@@ -14,7 +16,7 @@ import registry.server.config.AclConfig;
  * Converts the {@code acl} section and the equivalent top-level keys of older Consul versions to
  * the ACL configuration.
  */
-record AclBinder(Settings settings, Settings acl) {
+record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
     private static final List<String> DOWN_POLICIES =
             List.of("extend-cache", "async-cache", "allow", "deny");
 
@@ -41,12 +43,11 @@ record AclBinder(Settings settings, Settings acl) {
                         : keyListPolicy
                                 ? "enable_key_list_policy"
                                 : management.isEmpty() ? "" : "tokens.initial_management";
-        throwIf(
-                !enabled && !acl.has("enabled") && !keyRequiringAcls.isEmpty(),
-                "acl.%s is set but ACLs are not enabled, so all requests would be "
-                        + "allowed: set acl.enabled to true, or set it explicitly to false to run"
-                        + " without ACLs",
-                keyRequiringAcls);
+        if (!enabled && !acl.has("enabled") && !keyRequiringAcls.isEmpty()) {
+            warnings.accept(
+                    "acl.%s has no effect because ACLs are not enabled: set acl.enabled to true, or set it to false to run without ACLs"
+                            .formatted(keyRequiringAcls));
+        }
         String downPolicy = text("down_policy", "acl_down_policy");
         throwIf(!DOWN_POLICIES.contains(downPolicy), "invalid ACL down policy \"%s\"", downPolicy);
         Map<AgentTokenType, String> tokens = new EnumMap<>(AgentTokenType.class);
@@ -57,7 +58,8 @@ record AclBinder(Settings settings, Settings acl) {
         return new Acl(
                 new AclConfig(enabled, policy, management, false, keyListPolicy),
                 downPolicy,
-                Map.copyOf(tokens));
+                new AgentTokens.Config(
+                        Map.copyOf(tokens), acl.getBoolean("enable_token_persistence")));
     }
 
     private String text(String key, String legacyKey) {

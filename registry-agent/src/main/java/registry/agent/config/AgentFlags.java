@@ -22,7 +22,7 @@ public final class AgentFlags {
             if (setting.type() instanceof Section inner) {
                 flags.putAll(flags(inner));
             } else if (!setting.flag().isEmpty()) {
-                flags.put(setting.flag(), setting);
+                List.of(setting.flag().split(" ")).forEach(flag -> flags.put(flag, setting));
             }
         }
         return flags;

@@ -47,16 +47,16 @@ record ConfigBinder(
         AgentConfig.Addresses bound = addresses.bind();
         Ports ports = ports(server);
         AgentConfig.Dns dns =
-                new DnsBinder(settings, settings.section("dns_config"), hostDefaults)
+                new DnsBinder(settings, settings.section("dns_config"), hostDefaults, warnings)
                         .bind(addresses.listeners("dns"));
-        var tls = new TlsBinder(settings);
+        var tls = new TlsBinder(settings, warnings);
         AgentConfig.Https https =
                 tls.https(ports.https() < 0 ? List.of() : addresses.listeners("https"));
         AgentConfig.HttpConfig http = http(addresses.listeners("http"));
         if (https.verifyIncoming() && !https.addresses().isEmpty() && ports.http() > 0) {
             warnAboutPlainHttp(http.addresses());
         }
-        AgentConfig.Acl acl = new AclBinder(settings, settings.section("acl")).bind();
+        AgentConfig.Acl acl = new AclBinder(settings, settings.section("acl"), warnings).bind();
         return new AgentConfig(
                 node,
                 bound,
@@ -439,8 +439,8 @@ record ConfigBinder(
     }
 
     /**
-     * Returns a metrics destination, or null if it is not set. If {@code key} is not set in the
-     * telemetry section, uses {@code legacyKey}, the top-level key of Consul 0.x.
+     * Returns a metrics destination, or null if it is not set or not supported. If {@code key} is
+     * not set in the telemetry section, uses {@code legacyKey}, the top-level key of Consul 0.x.
      */
     private @Nullable HostPort target(Settings telemetry, String key, String legacyKey) {
         String text =
@@ -450,21 +450,19 @@ record ConfigBinder(
         try {
             return text.isEmpty() ? null : HostPort.parse(text, "udp", -1);
         } catch (IOException e) {
-            throw new ConfigException(
-                    "telemetry.%s: \"%s\": expected HOST:PORT".formatted(key, text));
+            warnings.accept(
+                    "telemetry.%s has no effect: \"%s\", expected HOST:PORT".formatted(key, text));
+            return null;
         }
     }
 
     private AgentConfig.Limits limits() {
         Settings limits = settings.section("limits");
-        throwIf(
-                limits.section("request_limits").getString("mode").equals("enforcing"),
-                "limits.request_limits.mode: request rate limiting is not supported; "
-                        + "remove this setting, or change it from \"enforcing\" to \"disabled\"");
         return new AgentConfig.Limits(
                 limits.getInt("http_max_conns_per_client"),
                 limits.getInt("kv_max_value_size"),
-                limits.getInt("txn_max_req_len"),
+                // As in Consul, a transaction may be at least as large as a single value.
+                Math.max(limits.getInt("txn_max_req_len"), limits.getInt("kv_max_value_size")),
                 limits.getInt("json_max_body_size"));
     }
 }

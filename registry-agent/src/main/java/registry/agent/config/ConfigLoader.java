@@ -13,10 +13,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig.Definitions;
+import registry.agent.config.DefinitionBinder.Bound;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.SourceReader.Source;
 import registry.agent.config.SourceValidator.KeyUsage;
@@ -41,8 +43,8 @@ public final class ConfigLoader {
     private final List<String> warnings = new ArrayList<>();
     private final List<String> errors = new ArrayList<>();
     private final ObjectNode merged = JsonNodeFactory.instance.objectNode();
-    private final Map<String, Sourced<ServiceDefinition>> services = new LinkedHashMap<>();
-    private final Map<String, Sourced<CheckDefinition>> checks = new LinkedHashMap<>();
+    private final Map<String, Bound<ServiceDefinition>> services = new LinkedHashMap<>();
+    private final Map<String, Bound<CheckDefinition>> checks = new LinkedHashMap<>();
     private final List<WatchDefinition> watches = new ArrayList<>();
 
     /** The report that collects all errors, or null if the loader should throw the first error. */
@@ -57,8 +59,6 @@ public final class ConfigLoader {
 
     /** The result of {@link #validate}. The configuration is valid if there are no errors. */
     public record Validation(List<String> errors, List<String> warnings) {}
-
-    private record Sourced<T>(T definition, String source) {}
 
     private ConfigLoader(ConfigSources sources, HostDefaults hostDefaults) {
         this.sources = sources;
@@ -85,7 +85,15 @@ public final class ConfigLoader {
     public static List<ServiceDefinition> servicesIn(List<String> paths) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
         loader.readAll();
-        return loader.services.values().stream().map(Sourced::definition).toList();
+        for (Bound<ServiceDefinition> service : loader.services.values()) {
+            ConfigException.throwIf(
+                    !service.problem().isEmpty(),
+                    "%s: %s: %s",
+                    service.source(),
+                    service.path(),
+                    service.problem());
+        }
+        return loader.services.values().stream().map(Bound::definition).toList();
     }
 
     /**
@@ -100,6 +108,8 @@ public final class ConfigLoader {
             boolean hasDefinitions = !loader.services.isEmpty() || !loader.checks.isEmpty();
             if (!hasDefinitions || !loader.merged.isEmpty()) {
                 loader.bind();
+            } else {
+                loader.runnableDefinitions();
             }
         } catch (ConfigException e) {
             return new Validation(List.of(String.valueOf(e.getMessage())), loader.warnings);
@@ -146,11 +156,7 @@ public final class ConfigLoader {
     }
 
     private LoadedConfig bind() {
-        var definitions =
-                new Definitions(
-                        services.values().stream().map(Sourced::definition).toList(),
-                        checks.values().stream().map(Sourced::definition).toList(),
-                        List.copyOf(watches));
+        Definitions definitions = runnableDefinitions();
         var binder =
                 new ConfigBinder(
                         new Settings(merged, SettingsTable.CONFIG),
@@ -161,6 +167,47 @@ public final class ConfigLoader {
         rejectForbiddenScripts(config);
         checkHttpsCertificate(config);
         return new LoadedConfig(config, List.copyOf(warnings), List.copyOf(errors), merged);
+    }
+
+    /**
+     * Returns the definitions that the agent can run, and warns about the others. A service is
+     * skipped together with all of its checks, so that it cannot pass without one of them.
+     */
+    private Definitions runnableDefinitions() {
+        var skipped = new TreeSet<String>(String.CASE_INSENSITIVE_ORDER);
+        for (Bound<ServiceDefinition> service : services.values()) {
+            if (!service.problem().isEmpty()) {
+                skipped.add(service.definition().id());
+                warnSkipped(service, "service \"%s\"".formatted(service.definition().id()));
+            }
+        }
+        for (Bound<CheckDefinition> check : checks.values()) {
+            String service = check.definition().serviceId();
+            if (check.problem().isEmpty()) {
+                continue;
+            }
+            warnSkipped(check, "check \"%s\"".formatted(check.definition().name()));
+            if (services.containsKey(service.toLowerCase(Locale.ROOT)) && skipped.add(service)) {
+                warnSkipped(check, "service \"%s\"".formatted(service));
+            }
+        }
+        return new Definitions(
+                services.values().stream()
+                        .map(Bound::definition)
+                        .filter(service -> !skipped.contains(service.id()))
+                        .toList(),
+                checks.values().stream()
+                        .filter(check -> check.problem().isEmpty())
+                        .map(Bound::definition)
+                        .filter(check -> !skipped.contains(check.serviceId()))
+                        .toList(),
+                List.copyOf(watches));
+    }
+
+    private void warnSkipped(Bound<?> cause, String what) {
+        warnings.add(
+                "%s: %s: %s is not registered: %s"
+                        .formatted(cause.source(), cause.path(), what, cause.problem()));
     }
 
     /**
@@ -231,16 +278,12 @@ public final class ConfigLoader {
                                                 reason)));
         var settings = new Settings(tree, SettingsTable.CONFIG);
         var binder = new DefinitionBinder(source.name(), source.file(), warnings::add);
-        for (ServiceDefinition service : binder.services(settings)) {
-            add(services, "service", service.id(), service, source.name());
+        for (Bound<ServiceDefinition> service : binder.services(settings)) {
+            add(services, "service", service.definition().id(), service);
         }
-        for (CheckDefinition check : binder.checks(settings)) {
-            add(
-                    checks,
-                    "check",
-                    check.id().isEmpty() ? check.name() : check.id(),
-                    check,
-                    source.name());
+        for (Bound<CheckDefinition> bound : binder.checks(settings)) {
+            CheckDefinition check = bound.definition();
+            add(checks, "check", check.id().isEmpty() ? check.name() : check.id(), bound);
         }
         watches.addAll(binder.watches(tree));
         tree.remove(DEFINITIONS);
@@ -250,6 +293,9 @@ public final class ConfigLoader {
     private void classify(KeyUsage finding) {
         Setting setting = finding.setting();
         if (finding.isActive() && setting.effect() == Effect.REJECTED) {
+            if (setting.path().matches("(service|check)\\..*")) {
+                return; // DefinitionBinder skips the definition instead.
+            }
             reportError(
                     new ConfigException(
                             "failed to parse %s: %s: %s; remove this setting to start the agent"
@@ -261,18 +307,12 @@ public final class ConfigLoader {
     }
 
     /** Adds a definition. If two definitions have the same ID, the later one wins, as in Consul. */
-    private <T> void add(
-            Map<String, Sourced<T>> definitions,
-            String kind,
-            String id,
-            T definition,
-            String source) {
-        @Nullable Sourced<T> previous =
-                definitions.put(id.toLowerCase(Locale.ROOT), new Sourced<>(definition, source));
-        if (previous != null && !previous.definition().equals(definition)) {
+    private <T> void add(Map<String, Bound<T>> definitions, String kind, String id, Bound<T> next) {
+        @Nullable Bound<T> previous = definitions.put(id.toLowerCase(Locale.ROOT), next);
+        if (previous != null && !previous.definition().equals(next.definition())) {
             warnings.add(
                     "%s \"%s\" is defined in both %s and %s; the latter definition is used"
-                            .formatted(kind, id, previous.source(), source));
+                            .formatted(kind, id, previous.source(), next.source()));
         }
     }
 

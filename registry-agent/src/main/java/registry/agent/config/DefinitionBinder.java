@@ -1,5 +1,8 @@
 package registry.agent.config;
 
+import static registry.agent.config.DefinitionValidator.firstViolation;
+import static registry.agent.config.DefinitionValidator.skipRule;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -15,6 +18,9 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
+import registry.agent.config.DefinitionValidator.Rule;
+import registry.agent.config.Setting.Effect;
+import registry.api.HealthCheck;
 import registry.common.os.DurableFiles;
 
 /**
@@ -28,39 +34,67 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
     private static final Set<String> MESH_WATCHES =
             Set.of("agent_service", "connect_roots", "connect_leaf", "connect_proxy_config");
 
-    List<ServiceDefinition> services(Settings root) {
-        var services = new ArrayList<ServiceDefinition>();
+    /**
+     * A definition and its origin.
+     *
+     * @param path the location in the source, such as {@code services[0]}
+     * @param problem why the agent cannot run a definition that Consul accepts, or an empty string
+     */
+    record Bound<T>(T definition, String source, String path, String problem) {}
+
+    List<Bound<ServiceDefinition>> services(Settings root) {
+        var services = new ArrayList<Bound<ServiceDefinition>>();
         root.oneOrMore("service", "services")
                 .forEach((path, settings) -> {
+                    var rules = new ArrayList<>(unsupportedKeys(settings));
                     ArrayNode checks = JsonNodeFactory.instance.arrayNode();
                     settings.oneOrMore("check", "checks")
                             .forEach((key, check) -> {
                                 if (!check.tree().isEmpty()) {
-                                    checks.add(normalizeScript(path + "." + key, check));
+                                    rules.addAll(unsupportedKeys(check));
+                                    checks.add(normalizeCheck(path + "." + key, check));
                                 }
                             });
                     settings.tree().set("checks", checks);
                     ServiceDefinition service = settings.as(ServiceDefinition.class);
-                    rejectIfInvalid(path, DefinitionValidator.validateService(service));
+                    rules.addAll(DefinitionValidator.serviceRules(service).toList());
+                    services.add(bind(service, path, rules));
                     rejectIfInvalid(
                             path,
                             DefinitionValidator.validateTaggedAddresses(service.taggedAddresses()));
-                    services.add(service);
                 });
         return services;
     }
 
-    List<CheckDefinition> checks(Settings root) {
-        var checks = new ArrayList<CheckDefinition>();
+    List<Bound<CheckDefinition>> checks(Settings root) {
+        var checks = new ArrayList<Bound<CheckDefinition>>();
         root.oneOrMore("check", "checks")
                 .forEach((path, settings) -> {
-                    normalizeScript(path, settings)
+                    var rules = new ArrayList<>(unsupportedKeys(settings));
+                    normalizeCheck(path, settings)
                             .put("name", settings.getString("name", settings.getString("id")));
                     CheckDefinition check = settings.as(CheckDefinition.class);
-                    rejectIfInvalid(path, DefinitionValidator.validateStandaloneCheck(check));
-                    checks.add(check);
+                    rules.addAll(DefinitionValidator.standaloneCheckRules(check).toList());
+                    checks.add(bind(check, path, rules));
                 });
         return checks;
+    }
+
+    private static List<Rule> unsupportedKeys(Settings definition) {
+        return SettingsTable.settings(definition.section()).stream()
+                .filter(setting ->
+                        setting.effect() == Effect.REJECTED && definition.has(setting.name()))
+                .map(setting ->
+                        skipRule(
+                                SourceValidator.isActive(
+                                        setting, definition.tree().path(setting.name())),
+                                setting.reason()))
+                .toList();
+    }
+
+    private <T> Bound<T> bind(T definition, String path, List<Rule> rules) {
+        rejectIfInvalid(path, firstViolation(rules.stream().filter(Rule::failsLoad)));
+        return new Bound<>(definition, source, path, firstViolation(rules.stream()).orElse(""));
     }
 
     List<WatchDefinition> watches(JsonNode root) {
@@ -77,22 +111,33 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                                 .formatted(source, path, watch.type()));
                 continue;
             }
-            rejectIfInvalid(path, watch.validate());
+            String problem = bind(watch, path, watch.rules().toList()).problem();
             if (!watch.hasHandler()) {
                 throw parseError(
                         path,
                         "the watch has no handler; set args to run a command, or set handler_type to \"http\" and configure http_handler_config");
             }
-            watches.add(watch);
+            if (problem.isEmpty()) {
+                watches.add(watch);
+            } else {
+                warnings.accept("%s: %s is skipped: %s".formatted(source, path, problem));
+            }
         }
         return watches;
     }
 
     /**
-     * Returns the check with its command in {@code args}. Converts the {@code script} field of
-     * Consul 0.3 to a shell command.
+     * Returns the check with a valid initial status and with its command in {@code args}. Converts
+     * the {@code script} field of Consul 0.3 to a shell command.
      */
-    private ObjectNode normalizeScript(String path, Settings check) {
+    private ObjectNode normalizeCheck(String path, Settings check) {
+        String status = check.getString("status");
+        if (!DefinitionValidator.isInitialStatus(status)) {
+            warnings.accept(
+                    "%s: %s.status: \"%s\" is not passing, warning or critical, so the check starts as critical"
+                            .formatted(source, path, status));
+            check.tree().put("status", HealthCheck.CRITICAL);
+        }
         String script = check.getString("script");
         if (!script.isEmpty()) {
             if (!check.getStrings("args").isEmpty()) {

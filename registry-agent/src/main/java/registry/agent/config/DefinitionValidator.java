@@ -37,45 +37,65 @@ public final class DefinitionValidator {
 
     private DefinitionValidator() {}
 
-    record Rule(boolean isBroken, String text) {}
-
-    static Rule rule(boolean isBroken, String text) {
-        return new Rule(isBroken, text);
+    /**
+     * A validation rule.
+     *
+     * @param failsLoad whether Consul also applies the rule to configuration files
+     */
+    record Rule(boolean isBroken, String text, boolean failsLoad) {
+        Rule withPrefix(String prefix) {
+            return new Rule(isBroken, prefix + text, failsLoad);
+        }
     }
 
-    static Optional<String> firstViolation(Rule... rules) {
-        return Stream.of(rules).filter(Rule::isBroken).map(Rule::text).findFirst();
+    /** Returns a rule whose violation in a file prevents the configuration from loading. */
+    static Rule rule(boolean isBroken, String text) {
+        return new Rule(isBroken, text, true);
+    }
+
+    private static Rule rule(Optional<String> error) {
+        return rule(error.isPresent(), error.orElse(""));
+    }
+
+    /** Returns a rule whose violation in a file causes only that definition to be skipped. */
+    static Rule skipRule(boolean isBroken, String text) {
+        return new Rule(isBroken, text, false);
+    }
+
+    static Optional<String> firstViolation(Stream<Rule> rules) {
+        return rules.filter(Rule::isBroken).map(Rule::text).findFirst();
     }
 
     /** Validates a service and its checks. The API reports these errors with status 400. */
     public static Optional<String> validateService(ServiceDefinition service) {
-        int longest = Math.max(service.name().length(), service.id().length());
-        return firstViolation(
-                        rule(service.name().isEmpty(), "Missing service name"),
-                        rule(ANY_ADDRESS.contains(service.address()), "Invalid service address"),
-                        rule(
-                                longest > MAX_NAME_LENGTH,
-                                "Service name and ID are limited to 255 characters"),
-                        rule(service.tags().size() > MAX_TAGS, TOO_MANY_TAGS),
-                        rule(service.checks().size() > MAX_CHECKS, TOO_MANY_CHECKS))
-                .or(() ->
-                        validateWeights(service.weights()).map(text -> "Invalid Weights: " + text))
-                .or(() ->
-                        MetadataValidator.validationError(service.meta())
-                                .map(text -> "Invalid Service Meta: " + text))
-                .or(() ->
-                        service.checks().stream()
-                                .flatMap(check -> validateServiceCheck(check).stream())
-                                .findFirst());
+        return firstViolation(serviceRules(service));
     }
 
-    private static Optional<String> validateServiceCheck(CheckDefinition check) {
-        return validateCheck(check)
-                .or(() ->
-                        firstViolation(
-                                rule(
-                                        !isInitialStatus(check.status()),
-                                        "Status for checks must 'passing', 'warning', 'critical'")));
+    static Stream<Rule> serviceRules(ServiceDefinition service) {
+        int longest = Math.max(service.name().length(), service.id().length());
+        return Stream.concat(
+                Stream.of(
+                        rule(service.name().isEmpty(), "Missing service name"),
+                        skipRule(
+                                ANY_ADDRESS.contains(service.address()), "Invalid service address"),
+                        skipRule(
+                                longest > MAX_NAME_LENGTH,
+                                "Service name and ID are limited to 255 characters"),
+                        skipRule(service.tags().size() > MAX_TAGS, TOO_MANY_TAGS),
+                        skipRule(service.checks().size() > MAX_CHECKS, TOO_MANY_CHECKS),
+                        rule(validateWeights(service.weights())).withPrefix("Invalid Weights: "),
+                        rule(MetadataValidator.validationError(service.meta()))
+                                .withPrefix("Invalid Service Meta: ")),
+                service.checks().stream().flatMap(DefinitionValidator::serviceCheckRules));
+    }
+
+    private static Stream<Rule> serviceCheckRules(CheckDefinition check) {
+        return Stream.concat(
+                checkRules(check),
+                Stream.of(
+                        rule(
+                                !isInitialStatus(check.status()),
+                                "Status for checks must 'passing', 'warning', 'critical'")));
     }
 
     /**
@@ -83,33 +103,37 @@ public final class DefinitionValidator {
      * status 400.
      */
     public static Optional<String> validateStandaloneCheck(CheckDefinition check) {
-        return firstViolation(
+        return firstViolation(standaloneCheckRules(check));
+    }
+
+    static Stream<Rule> standaloneCheckRules(CheckDefinition check) {
+        return Stream.concat(
+                Stream.of(
                         rule(check.name().isEmpty(), "Missing check name"),
                         rule(!isInitialStatus(check.status()), "Bad check status"),
                         // The ID of a standalone check defaults to its name.
-                        rule(
+                        skipRule(
                                 check.id().isEmpty() && HealthChange.isReservedId(check.name()),
-                                HealthChange.RESERVED_ID_ERROR))
-                .or(() -> validateCheck(check));
+                                HealthChange.RESERVED_ID_ERROR)),
+                checkRules(check));
     }
 
-    /**
-     * Validates a check against the rules that apply to both service checks and standalone checks.
-     * For example, a check must have the interval or TTL that its type requires, and must not use a
-     * reserved ID.
-     */
-    private static Optional<String> validateCheck(CheckDefinition check) {
+    /** Returns the rules that apply to both service checks and standalone checks. */
+    private static Stream<Rule> checkRules(CheckDefinition check) {
         boolean probed =
                 CheckKind.ALL.stream()
                         .anyMatch(kind -> kind.hasInterval() && kind.matches().test(check));
         boolean hasTtl = check.hasTtl();
         boolean isAlias = check.isAlias();
-        return firstViolation(
-                        rule(
+        Optional<String> kindError = CheckKind.validate(check);
+        return Stream.of(
+                        skipRule(
                                 Math.max(check.name().length(), check.id().length())
                                         > MAX_NAME_LENGTH,
                                 "Check name and ID are limited to 255 characters"),
-                        rule(HealthChange.isReservedId(check.id()), HealthChange.RESERVED_ID_ERROR),
+                        skipRule(
+                                HealthChange.isReservedId(check.id()),
+                                HealthChange.RESERVED_ID_ERROR),
                         rule(
                                 check.hasInterval() && hasTtl,
                                 "Interval and TTL cannot both be specified"),
@@ -122,9 +146,9 @@ public final class DefinitionValidator {
                         rule(check.outputMaxSize() < 0, "MaxOutputMaxSize must be positive"),
                         rule(
                                 check.failuresBeforeWarning() > check.failuresBeforeCritical(),
-                                "FailuresBeforeWarning can't be higher than FailuresBeforeCritical"))
-                .or(() -> CheckKind.validate(check))
-                .map(text -> "Invalid check: " + text);
+                                "FailuresBeforeWarning can't be higher than FailuresBeforeCritical"),
+                        skipRule(kindError.isPresent(), kindError.orElse("")))
+                .map(rule -> rule.withPrefix("Invalid check: "));
     }
 
     /**
@@ -133,11 +157,12 @@ public final class DefinitionValidator {
      */
     public static Optional<String> validateWeights(Weights weights) {
         return firstViolation(
-                rule(weights.passing() < 1, "Passing must be greater than 0"),
-                rule(weights.warning() < 0, "Warning must be greater or equal than 0"),
-                rule(
-                        Math.max(weights.passing(), weights.warning()) > 65535,
-                        "DNS Weight must be between 0 and 65535"));
+                Stream.of(
+                        rule(weights.passing() < 1, "Passing must be greater than 0"),
+                        rule(weights.warning() < 0, "Warning must be greater or equal than 0"),
+                        rule(
+                                Math.max(weights.passing(), weights.warning()) > 65535,
+                                "DNS Weight must be between 0 and 65535")));
     }
 
     /**

@@ -5,25 +5,28 @@ import static registry.agent.config.ConfigException.throwIf;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig.Dns;
 import registry.agent.config.AgentConfig.Soa;
 import registry.api.json.GoDuration;
 import registry.common.net.HostPort;
-import registry.common.net.IpAddresses;
 
 /**
  * Converts the {@code dns_config} section, the domains and the recursors to the DNS configuration.
  */
-record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
+record DnsBinder(
+        Settings settings, Settings dns, HostDefaults hostDefaults, Consumer<String> warnings) {
     private static final Pattern DOMAIN =
             Pattern.compile("[a-z0-9_-]{1,63}(\\.[a-z0-9_-]{1,63}){0,7}");
     private static final int DNS_PORT = 53;
@@ -87,25 +90,31 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
             String expanded = AddressTemplate.expand("recursors", text, hostDefaults);
             for (String address : expanded.strip().split("\\s+", -1)) {
                 if (!address.isEmpty()) {
-                    all.add(recursor(address));
+                    recursor(address).ifPresent(all::add);
                 }
             }
         }
         return List.copyOf(all);
     }
 
-    private static InetSocketAddress recursor(String text) {
+    /** Parses a recursor. A host name is resolved once, when the configuration is loaded. */
+    private Optional<InetSocketAddress> recursor(String text) {
         try {
             HostPort hostPort = HostPort.parse(text, DNS_PORT);
-            if (IpAddresses.isIp(hostPort.host()) && hostPort.port() > 0) {
-                return new InetSocketAddress(
-                        InetAddress.ofLiteral(hostPort.host()), hostPort.port());
+            if (hostPort.port() > 0) {
+                return Optional.of(
+                        new InetSocketAddress(
+                                InetAddress.getByName(hostPort.host()), hostPort.port()));
             }
+        } catch (UnknownHostException e) {
+            warnings.accept(
+                    "recursors: \"%s\" has no effect: the name cannot be resolved".formatted(text));
+            return Optional.empty();
         } catch (IOException e) {
             // Fall through to the error for an invalid address.
         }
         throw new ConfigException(
-                "recursors: \"%s\" is not an IP address with an optional port".formatted(text));
+                "recursors: \"%s\" is not a host with an optional port".formatted(text));
     }
 
     private SortedMap<String, Duration> serviceTtl() {

@@ -100,7 +100,7 @@ final class SourceValidator {
         return checked;
     }
 
-    private static boolean isActive(Setting setting, JsonNode value) {
+    static boolean isActive(Setting setting, JsonNode value) {
         if (value.isBoolean()) {
             return value.booleanValue() != Boolean.parseBoolean(setting.defaultValue());
         }
@@ -195,8 +195,7 @@ final class SourceValidator {
                     case BOOL -> raw.isBoolean();
                     case INT -> isInteger(raw);
                     case NUMBER -> raw.isNumber();
-                    case SERVICE_PORT ->
-                            isInteger(raw) && raw.longValue() >= 0 && raw.longValue() <= 65535;
+                    case SERVICE_PORT -> isInteger(raw) && raw.canConvertToInt();
                     case PORT -> isInteger(raw) && raw.longValue() <= 65535;
                     case DURATION -> raw.isTextual() && isDuration(path, raw.textValue());
                     case ANY -> true;

@@ -4,6 +4,7 @@ import static registry.agent.config.ConfigException.throwIf;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig.Https;
@@ -16,7 +17,7 @@ import registry.rpc.transport.TransportTls;
  * {@code tls.internal_rpc} or {@code tls.https} takes precedence over {@code tls.defaults}, which
  * takes precedence over the top-level key.
  */
-record TlsBinder(Settings settings) {
+record TlsBinder(Settings settings, Consumer<String> warnings) {
     private static final String RPC = "internal_rpc";
     private static final String HTTPS = "https";
     private static final Pattern COMMAS = Pattern.compile("[,\\s]+");
@@ -28,8 +29,8 @@ record TlsBinder(Settings settings) {
         var tls =
                 new TransportTls.Config(
                         ca(RPC),
-                        sectionWith(RPC, "cert_file").path("cert_file"),
-                        sectionWith(RPC, "key_file").path("key_file"),
+                        pairedFile(RPC, "cert_file"),
+                        pairedFile(RPC, "key_file"),
                         sectionWith(RPC, "verify_incoming").getBoolean("verify_incoming")
                                 || settings.getBoolean("verify_incoming_rpc"),
                         settings.section("auto_encrypt").getBoolean("allow_tls"),
@@ -39,7 +40,9 @@ record TlsBinder(Settings settings) {
                         hostname ? "server." + domain : "",
                         onlyTls13(RPC),
                         cipherSuites(RPC));
-        requirePair(tls.certificate(), tls.key());
+        if (isUnpaired(RPC) || isUnpaired(HTTPS)) {
+            warnings.accept("cert_file and key_file have no effect unless both are set");
+        }
         boolean listens = settings.getBoolean("server") || !autoEncrypt;
         throwIf(
                 listens && tls.verifyIncoming() && (tls.ca() == null || tls.certificate() == null),
@@ -71,15 +74,16 @@ record TlsBinder(Settings settings) {
                         onlyTls13(HTTPS),
                         cipherSuites(HTTPS),
                         settings.section("limits").getDuration("https_handshake_timeout"));
-        requirePair(https.files().certificate(), https.files().key());
+
         boolean verifyRequested =
                 settings.getBoolean("verify_incoming_https")
                         || settings.section("tls").section(HTTPS).getBoolean("verify_incoming");
-        throwIf(
-                addresses.isEmpty() && verifyRequested,
-                "verify_incoming_https or tls.https.verify_incoming is set, but HTTPS is "
-                        + "disabled: set ports.https. Plain HTTP does not verify clients, so "
-                        + "set ports.http to -1 once all clients use HTTPS");
+        if (addresses.isEmpty() && verifyRequested) {
+            warnings.accept(
+                    "verify_incoming_https and tls.https.verify_incoming have no effect because HTTPS is "
+                            + "disabled: set ports.https. Plain HTTP does not verify clients, so "
+                            + "set ports.http to -1 once all clients use HTTPS");
+        }
         throwIf(
                 !addresses.isEmpty() && https.verifyIncoming() && https.files().ca() == null,
                 "verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file");
@@ -93,15 +97,17 @@ record TlsBinder(Settings settings) {
     private TlsFiles files(String protocol) {
         return new TlsFiles(
                 TlsFile.of("ca_file", ca(protocol)),
-                TlsFile.of("cert_file", sectionWith(protocol, "cert_file").path("cert_file")),
-                TlsFile.of("key_file", sectionWith(protocol, "key_file").path("key_file")));
+                TlsFile.of("cert_file", pairedFile(protocol, "cert_file")),
+                TlsFile.of("key_file", pairedFile(protocol, "key_file")));
     }
 
-    private static void requirePair(@Nullable Object certificate, @Nullable Object key) {
-        throwIf(
-                (certificate == null) != (key == null),
-                "cert_file and key_file must be set together, but %s is missing",
-                key == null ? "key_file" : "cert_file");
+    private @Nullable Path pairedFile(String protocol, String key) {
+        return isUnpaired(protocol) ? null : sectionWith(protocol, key).path(key);
+    }
+
+    private boolean isUnpaired(String protocol) {
+        return (sectionWith(protocol, "cert_file").path("cert_file") == null)
+                != (sectionWith(protocol, "key_file").path("key_file") == null);
     }
 
     private @Nullable Path ca(String protocol) {

@@ -12,7 +12,7 @@ sealed interface ValueType {
         DURATION("a duration string such as \"10s\""),
         /** A port to listen on. Zero and negative values disable the listener. */
         PORT("a port from 1 to 65535, or -1 to disable it"),
-        /** The port of a service, or 0 if it has none. */
+        /** The port of a service, or 0 if it has none. As in Consul, the range is not checked. */
         SERVICE_PORT("a port from 0 to 65535"),
         TEXTS("a list of strings"),
         TEXT_MAP("an object whose values are strings"),

@@ -2,18 +2,23 @@ package registry.agent.config;
 
 import static registry.agent.config.DefinitionValidator.firstViolation;
 import static registry.agent.config.DefinitionValidator.rule;
+import static registry.agent.config.DefinitionValidator.skipRule;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * An entry of {@code watches} in a configuration file, with its parameters as they were written.
  * Most validation messages are the same as in Consul.
  */
 public record WatchDefinition(String type, ObjectNode parameters) {
+    private static final String URL_REQUIRED =
+            "http_handler_config.path must be an http or https URL";
+
     private static final Set<String> COMMON =
             Set.of(
                     "type",
@@ -44,6 +49,10 @@ public record WatchDefinition(String type, ObjectNode parameters) {
      * handler; use {@code hasHandler} to check for one.
      */
     public Optional<String> validate() {
+        return firstViolation(rules());
+    }
+
+    Stream<DefinitionValidator.Rule> rules() {
         Set<String> known = PARAMETERS.getOrDefault(type, Set.of());
         String required = REQUIRED.get(type);
         List<String> invalid =
@@ -56,7 +65,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
         String handler = parameters.path("handler_type").asText("script");
         boolean isHttp = handler.equals("http");
         String url = parameters.path("http_handler_config").path("path").asText("");
-        return firstViolation(
+        return Stream.of(
                 rule(type.isEmpty(), "Watch type must be specified"),
                 rule(
                         type.equals("agent_service"),
@@ -77,9 +86,8 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                 rule(
                         !isHttp && !handler.equals("script"),
                         "Handler type '" + handler + "' not recognized"),
-                rule(
-                        isHttp && !url.matches("https?://.*"),
-                        "Requires 'path' to be set: http_handler_config.path must be an http or https URL"));
+                rule(isHttp && url.isEmpty(), "Requires 'path' to be set: " + URL_REQUIRED),
+                skipRule(isHttp && !url.matches("https?://.*"), URL_REQUIRED));
     }
 
     /** Returns whether the watch has a script or HTTP handler. */

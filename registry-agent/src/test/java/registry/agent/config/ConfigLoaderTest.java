@@ -393,20 +393,17 @@ class ConfigLoaderTest {
             value = {
                 "{\"service\": {\"port\": 1}} | failed to parse f.json: service: Missing service name",
                 "{\"service\": {\"name\": \"a\", \"port\": \"80\"}} | failed to parse f.json: service.port: \"80\", expected a port from 0 to 65535",
-                "{\"service\": {\"name\": \"a\", \"port\": 70000}} | failed to parse f.json: service.port: 70000, expected a port from 0 to 65535",
                 "{\"service\": {\"name\": \"a\", \"tags\": \"x\"}} | failed to parse f.json: service.tags: \"x\", expected a list of strings",
                 "{\"service\": {\"name\": \"a\", \"tags\": [1]}} | failed to parse f.json: service.tags: 1, expected a string",
                 "{\"service\": [{}, {}]} | failed to parse f.json: service: a list, expected an object (use \"services\" for a list)",
                 "{\"services\": {}} | failed to parse f.json: services: an object, expected a list of objects",
                 "{\"service\": {\"name\": \"a\", \"weights\": {\"passing\": 0}}} | failed to parse f.json: service: Invalid Weights: Passing must be greater than 0",
-                "{\"service\": {\"name\": \"a\", \"address\": \"0.0.0.0\"}} | failed to parse f.json: service: Invalid service address",
                 "{\"service\": {\"name\": \"a\", \"meta\": {\"a b\": \"c\"}}} | failed to parse f.json: service: Invalid Service Meta: Couldn't load metadata pair ('a b', 'c'): Key contains invalid characters",
                 "{\"services\": [{\"name\": \"a\", \"check\": {\"http\": \"x\"}}]} | failed to parse f.json: services[0]: Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks",
                 "{\"check\": {\"name\": \"a\"}} | failed to parse f.json: check: Invalid check: TTL must be > 0 for TTL checks",
                 "{\"check\": {\"ttl\": \"1m\"}} | failed to parse f.json: check: Missing check name",
                 "{\"check\": {\"name\": \"a\", \"ttl\": 10}} | failed to parse f.json: check.ttl: 10, expected a duration string such as \"10s\"",
                 "{\"checks\": [{\"name\": \"a\", \"tcp\": \"x\", \"interval\": \"10\"}]} | failed to parse f.json: checks[0].interval: missing unit in duration \"10\", expected a number with a unit as in \"10s\" or \"1m30s\"",
-                "{\"check\": {\"name\": \"a\", \"os_service\": \"x\", \"interval\": \"1s\"}} | failed to parse f.json: check.os_service: checks of Windows services are not supported; remove this setting to start the agent",
                 "{\"check\": {\"name\": \"a\", \"script\": \"x\", \"args\": [\"y\"], \"interval\": \"1s\"}} | failed to parse f.json: check: expected \"args\" or \"script\", not both",
                 "{\"server\": \"yes\"} | failed to parse f.json: server: \"yes\", expected true or false",
                 "{\"ports\": {\"http\": 65536}} | failed to parse f.json: ports.http: 65536, expected a port from 1 to 65535, or -1 to disable it",
@@ -632,8 +629,6 @@ class ConfigLoaderTest {
                 "{\"verify_incoming\": true} | verify_incoming set",
                 "{\"verify_outgoing\": true} | verify_outgoing set",
                 "{\"verify_server_hostname\": true} | verify_outgoing set",
-                "{\"cert_file\": \"x\"} | cert_file and key_file",
-                "{\"ca_file\": \"x\", \"key_file\": \"x\"} | cert_file and key_file"
             })
     void rejectsIncompleteTlsSettings(String file, String text) {
         assertThat(sources.file("f.json", file).loadError()).startsWith(text);
@@ -646,7 +641,6 @@ class ConfigLoaderTest {
                 "{\"audit\": {\"enabled\": true}} | audit.enabled: there is no audit log",
                 "{\"partition\": \"x\"} | partition: there are no admin partitions",
                 "{\"segment\": \"x\"} | segment: there are no network segments",
-                "{\"default_intention_policy\": \"deny\"} | default_intention_policy: there is no service mesh",
                 "{\"acl\": {\"enabled\": true, \"msp_disable_bootstrap\": true}} | acl.msp_disable_bootstrap: bootstrapping ACLs through the HTTP API cannot be disabled",
                 "{\"auto_config\": {\"enabled\": true}} | auto_config.enabled: automatic configuration of client agents by the servers is not supported"
             })
@@ -657,25 +651,27 @@ class ConfigLoaderTest {
                                 .formatted(reason));
     }
 
-    /**
-     * The agent must not start if ACL settings such as a default policy of deny are present but
-     * ACLs are not enabled. It would otherwise allow every request.
-     */
+    /** Consul starts with each of these files, although the setting protects nothing. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             value = {
-                "{\"acl\": {\"default_policy\": \"deny\"}} | acl.default_policy is set but ACLs are not enabled",
-                "{\"acl\": {\"default_policy\": \"warn\"}} | acl.default_policy is set but ACLs are not enabled",
-                "{\"acl_default_policy\": \"deny\", \"acl_master_token\": \"x\"} | acl.default_policy is set but ACLs are not enabled",
-                "{\"acl\": {\"enable_key_list_policy\": true}} | acl.enable_key_list_policy is set but ACLs are not enabled",
-                "{\"acl\": {\"tokens\": {\"master\": \"x\"}}} | acl.tokens.initial_management is set but ACLs are not enabled",
-                "{\"verify_incoming_https\": true} | verify_incoming_https or tls.https.verify_incoming is set, but HTTPS is disabled",
-                "{\"tls\": {\"https\": {\"verify_incoming\": true}}} | verify_incoming_https or tls.https.verify_incoming is set, but HTTPS is disabled",
-                "{\"limits\": {\"request_limits\": {\"mode\": \"enforcing\"}}} | limits.request_limits.mode: request rate limiting is not supported"
+                "acl { default_policy = \"deny\" } | acl.default_policy has no effect because ACLs are not enabled",
+                "acl { default_policy = \"warn\" } | acl.default_policy has no effect because ACLs are not enabled",
+                "acl_default_policy = \"deny\" acl_master_token = \"x\" | acl.default_policy has no effect",
+                "acl { enable_key_list_policy = true } | acl.enable_key_list_policy has no effect",
+                "acl { tokens { master = \"x\" } } | acl.tokens.initial_management has no effect",
+                "verify_incoming_https = true | have no effect because HTTPS is disabled",
+                "tls { https { verify_incoming = true } } | have no effect because HTTPS is disabled",
+                "cert_file = \"x\" | cert_file and key_file have no effect unless both are set",
+                "tls { https { key_file = \"x\" } } | cert_file and key_file have no effect unless both are set",
+                "limits { request_limits { mode = \"enforcing\" } } | limits.request_limits.mode has no effect"
             })
-    void rejectsSecuritySettingsThatWouldHaveNoEffect(String file, String expectedError) {
-        assertThat(sources.file("f.json", file).loadError()).startsWith(expectedError);
+    void warnsAboutSecuritySettingsThatHaveNoEffect(String file, String warning) {
+        assertThat(sources.file("f.hcl", file).warnings())
+                .singleElement()
+                .asString()
+                .contains(warning);
     }
 
     @ParameterizedTest
@@ -807,7 +803,6 @@ class ConfigLoaderTest {
             delimiter = '|',
             value = {
                 "{\"ports\": {\"https\": 1}, \"verify_incoming_https\": true} | verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file",
-                "{\"ports\": {\"https\": 1}, \"tls\": {\"https\": {\"key_file\": \"/k\"}}} | cert_file and key_file must be set together",
                 "{\"ports\": {\"https\": 8500}} | ports.http and ports.https are both 8500; they must use different ports",
                 "{\"ports\": {\"https\": 1}, \"addresses\": {\"https\": \"unix:///s\"}} | addresses.https: \"unix:///s\": Unix sockets are supported only for plain HTTP, in addresses.http"
             })
@@ -885,7 +880,7 @@ class ConfigLoaderTest {
         var acl = sources.file("f.json", file.replace('\'', '"')).config().acl();
         assertThat(acl.server())
                 .isEqualTo(AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("m"));
-        assertThat(acl.tokens()).containsEntry(AgentTokenType.AGENT, "a");
+        assertThat(acl.tokens().secrets()).containsEntry(AgentTokenType.AGENT, "a");
     }
 
     @Test

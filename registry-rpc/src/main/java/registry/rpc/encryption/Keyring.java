@@ -43,7 +43,8 @@ public final class Keyring {
      *     precedence
      * @param verifyIncoming whether unencrypted incoming traffic is rejected
      * @param verifyOutgoing whether outgoing traffic is encrypted
-     * @param required whether startup fails if there is no key
+     * @param required whether the configuration asks for encryption, so that a missing key is
+     *     logged
      * @param keyringFile whether the keyring is stored on disk
      * @param allowedNetworks the networks from which members may connect, or an empty list for any
      */
@@ -70,7 +71,7 @@ public final class Keyring {
      *
      * @param file the keyring file, which contains a JSON list of keys; null to keep the keyring
      *     only in memory
-     * @throws IOException if the file is invalid, or a key is required and there is none
+     * @throws IOException if the file is invalid
      */
     public static Keyring of(Config config, @Nullable Path file) throws IOException {
         Path keyringFile = config.keyringFile() ? file : null;
@@ -87,10 +88,9 @@ public final class Keyring {
             }
         }
         if (config.required() && keys.isEmpty()) {
-            throw new IOException(
-                    "encrypt_verify_incoming or encrypt_verify_outgoing is true, but there "
-                            + "is no key: set encrypt (generate a key with \"registry keygen\"), or "
-                            + "remove both encrypt_verify_* settings");
+            log.warn(
+                    "encrypt_verify_incoming and encrypt_verify_outgoing have no effect because there "
+                            + "is no key: set encrypt (generate a key with \"registry keygen\")");
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
             log.warn(
