@@ -1020,7 +1020,11 @@ paths:
       operationId: agentReload
       tags: [agent]
       summary: Reload the configuration
-      description: 'Required ACL: `agent:write`.'
+      description: |-
+        If the configuration has changes that take effect only after a restart, the response header
+        `X-Registry-Restart-Required` lists their keys, separated by commas.
+
+        Required ACL: `agent:write`.
       responses:
         '200':
           description: Success.

@@ -188,7 +188,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                             ? null
                             : closer.register(
                                     new WatchRunner(api.address(), api.tls(), storage.localStore));
-            reloader = new ConfigReloader(sources, loaded, storage, local, http, tls, watches);
+            reloader = new ConfigReloader(sources, loaded, storage, local, http, dns, tls, watches);
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -346,13 +346,13 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     @Override
-    public void reload() {
+    public List<String> reload() {
         status.reloading();
         AgentLog.reopenFile();
         try {
-            reloader.run();
-            certificates.announce(cluster.members);
+            return reloader.run();
         } finally {
+            certificates.announce(cluster.members);
             status.reloaded();
         }
     }
@@ -363,7 +363,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         try {
             reload();
         } catch (ApiException e) {
-            log.error("reload failed, nothing was changed: error={}", e.text());
+            log.error("reload failed: error={}", e.text());
         }
     }
 

@@ -113,7 +113,9 @@ final class ClusterComponents {
         if (datacenters != null && !config.wan().primary().isEmpty()) {
             server.startAclReplication(
                     new PrimaryDatacenter(
-                            config.wan().primary(), datacenters, () -> replicationToken(storage)));
+                            config.wan().primary(),
+                            datacenters,
+                            () -> replicationToken(storage, tls)));
         }
         var rpc = closer.register(createForwarder(server, storage, transport));
         router = rpc;
@@ -131,8 +133,8 @@ final class ClusterComponents {
      * @throws ApiException if neither {@code verify_outgoing} nor enforced gossip encryption
      *     authenticates the remote servers
      */
-    private String replicationToken(NodeStorage storage) {
-        if (!config.rpcTls().verifyOutgoing() && !storage.keyring.isStrict()) {
+    private String replicationToken(NodeStorage storage, @Nullable TransportTls tls) {
+        if ((tls == null || !tls.isUsedForOutgoing()) && !storage.keyring.isStrict()) {
             throw ApiException.rejected(
                     "cannot send acl.tokens.replication over an unauthenticated connection; "
                             + "on this server, either enable verify_outgoing, or set encrypt "

@@ -1,5 +1,7 @@
 package registry.agent;
 
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -10,6 +12,7 @@ import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.config.LoadedConfig;
 import registry.agent.config.WatchDefinition;
+import registry.agent.dns.DnsServer;
 import registry.agent.http.HttpApi;
 import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
@@ -31,29 +34,31 @@ record ConfigReloader(
         NodeStorage data,
         LocalState local,
         HttpApi http,
+        DnsServer dns,
         @Nullable TransportTls tls,
         @Nullable WatchRunner watches) {
     private static final Logger log = LoggerFactory.getLogger(ConfigReloader.class);
 
     /**
-     * Reloads the configuration.
+     * Reloads the configuration, and returns the changed keys that require a restart.
      *
-     * @throws ApiException if the new configuration is invalid, in which case it is not applied
+     * @throws ApiException if the new configuration is invalid, in which case it is not applied; or
+     *     if the TLS files cannot be loaded, in which case all other settings are applied
      */
-    void run() {
+    List<String> run() {
         LoadedConfig reloaded;
         try {
-            reloaded = DiskIo.call(() -> ConfigLoader.load(sources));
+            reloaded = DiskIo.call(() -> ConfigLoader.reload(sources, loaded));
         } catch (ConfigException e) {
             throw new ApiException(ApiException.Kind.INTERNAL, String.valueOf(e.getMessage()), e);
         }
         reloaded.warnings().forEach(warning -> log.warn("{}", warning));
         reloaded.errors().forEach(error -> log.error("{}", error));
         AgentConfig next = reloaded.config();
-        List<String> restartKeys = loaded.changesRequiringRestart(reloaded);
+        List<String> restartKeys = new ArrayList<>(loaded.changesRequiringRestart(reloaded));
         // A new gossip key that has already been installed through the keyring API does not
         // require a restart.
-        if (data.keyring.keys().contains(next.gossip().security().encrypt())) {
+        if (data.keyring.keys().contains(reloaded.settings().path("encrypt").asText())) {
             restartKeys.remove("encrypt");
         }
         if (!restartKeys.isEmpty()) {
@@ -62,16 +67,39 @@ record ConfigReloader(
                     String.join(",", restartKeys));
         }
         local.reload(next.definitions());
+        data.tokens.reload(next.acl().tokens());
         reloadWatches(next);
         local.updateNode(next.catalogNode(data.node.id()));
         local.discardCheckOutput(next.checks().discardOutput());
         AgentLog.setLevel(next.log().level());
         http.reload(next);
-        if (tls != null) {
-            tls.reload(next.rpcTls());
-        }
-        data.tokens.reload(next.acl().tokens());
+        dns.reload(next);
+        reloadTls(next);
         log.info("reloaded configuration");
+        return restartKeys;
+    }
+
+    private void reloadTls(AgentConfig next) {
+        var errors = new ArrayList<String>();
+        try {
+            http.reloadTls(next);
+        } catch (IOException e) {
+            errors.add("HTTPS: " + e.getMessage());
+        }
+        try {
+            if (tls != null) {
+                tls.reload(next.rpcTls());
+            }
+        } catch (IOException e) {
+            errors.add("RPC: " + e.getMessage());
+        }
+        if (!errors.isEmpty()) {
+            throw new ApiException(
+                    ApiException.Kind.INTERNAL,
+                    "Failed reloading tls configuration, keeping the previous TLS settings for "
+                            + String.join("; ", errors)
+                            + ". All other settings were reloaded. Correct the TLS files, and reload again");
+        }
     }
 
     void reloadWatches(AgentConfig config) {

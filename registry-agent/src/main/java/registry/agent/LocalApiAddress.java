@@ -59,9 +59,8 @@ record LocalApiAddress(URI address, ClientTls tls) {
      */
     private static ClientTls tls(Https https) {
         return new ClientTls(
-                https.verifyIncoming()
-                        ? new TlsFiles(null, https.files().certificate(), https.files().key())
-                        : TlsFiles.NONE,
+                // Always offer the certificate, because a reload can enable verify_incoming.
+                new TlsFiles(null, https.files().certificate(), https.files().key()),
                 false,
                 "",
                 new ClientTls.Options("ca_file", "cert_file", "key_file", "the server name"));

@@ -100,7 +100,7 @@ record ConfigBinder(
                 nodeName(),
                 nodeId(),
                 nodeMeta(),
-                settings.has("locality")
+                !locality.tree().isEmpty()
                         ? new Locality(locality.getString("region"), locality.getString("zone"))
                         : null);
     }

@@ -79,6 +79,26 @@ public final class ConfigLoader {
     }
 
     /**
+     * Loads the configuration for a reload. In the result's {@code config}, the keys that require a
+     * restart keep their values from {@code running}.
+     *
+     * @throws ConfigException for the first error
+     */
+    public static LoadedConfig reload(ConfigSources sources, LoadedConfig running) {
+        return reload(sources, running, HostDefaults.local());
+    }
+
+    static LoadedConfig reload(
+            ConfigSources sources, LoadedConfig running, HostDefaults hostDefaults) {
+        LoadedConfig next = load(sources, hostDefaults);
+        var effective = new Settings(running.withReloadableValuesOf(next), SettingsTable.CONFIG);
+        AgentConfig config =
+                new ConfigBinder(effective, sources.devMode(), hostDefaults, _ -> {})
+                        .bind(next.config().definitions());
+        return new LoadedConfig(config, next.warnings(), next.errors(), next.settings());
+    }
+
+    /**
      * Returns the services that the files define. The other settings are not used, but their keys
      * and value types are validated, as are check and watch definitions.
      */

@@ -1,9 +1,11 @@
 package registry.agent.config;
 
+import com.fasterxml.jackson.core.JsonPointer;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.ValueType.Section;
 
@@ -17,29 +19,51 @@ import registry.agent.config.ValueType.Section;
  */
 public record LoadedConfig(
         AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {
+    private static final Pattern RPC_TLS_KEY =
+            Pattern.compile(
+                    "(tls\\.(defaults|internal_rpc)\\.|auto_encrypt\\.|ca_|verify_).*|(cert|key)_file");
+
     /**
      * Compares this configuration with {@code next} and returns the changed keys that require a
-     * restart.
+     * restart. This includes the TLS keys if the agent started without any TLS settings for RPC.
      */
     public List<String> changesRequiringRestart(LoadedConfig next) {
-        var changed = new ArrayList<String>();
-        addChanges(SettingsTable.CONFIG, settings, next.settings, changed);
-        return changed;
+        boolean addsTls = !config.rpcTls().isUsed() && next.config.rpcTls().isUsed();
+        return changes(next)
+                .filter(setting ->
+                        setting.effect() == Effect.STARTUP
+                                || addsTls && RPC_TLS_KEY.matcher(setting.path()).matches())
+                .map(Setting::path)
+                .toList();
     }
 
-    private static void addChanges(
-            Section section, JsonNode before, JsonNode after, List<String> changed) {
-        for (Setting setting : SettingsTable.settings(section)) {
-            JsonNode old = before.path(setting.name());
-            JsonNode changedTo = after.path(setting.name());
-            if (old.equals(changedTo)) {
-                continue;
-            }
-            if (setting.type() instanceof Section inner) {
-                addChanges(inner, old, changedTo, changed);
-            } else if (setting.effect() == Effect.STARTUP) {
-                changed.add(setting.path());
+    /** Returns a copy of these settings in which the reloadable keys have their new values. */
+    ObjectNode withReloadableValuesOf(LoadedConfig next) {
+        ObjectNode merged = settings.deepCopy();
+        for (Setting setting :
+                changes(next).filter(each -> each.effect() == Effect.RELOAD).toList()) {
+            JsonPointer pointer = JsonPointer.compile("/" + setting.path().replace('.', '/'));
+            ObjectNode parent = merged.withObject(pointer.head());
+            JsonNode value = next.settings.at(pointer);
+            if (value.isMissingNode()) {
+                parent.remove(setting.name());
+            } else {
+                parent.set(setting.name(), value);
             }
         }
+        return merged;
+    }
+
+    private Stream<Setting> changes(LoadedConfig next) {
+        return changes(SettingsTable.CONFIG, settings, next.settings);
+    }
+
+    private static Stream<Setting> changes(Section section, JsonNode before, JsonNode after) {
+        return SettingsTable.settings(section).stream()
+                .filter(each -> !before.path(each.name()).equals(after.path(each.name())))
+                .flatMap(each ->
+                        each.type() instanceof Section inner
+                                ? changes(inner, before.path(each.name()), after.path(each.name()))
+                                : Stream.of(each));
     }
 }

@@ -77,6 +77,10 @@ final class DnsQueryHandler {
                         .toList();
     }
 
+    Dns config() {
+        return config;
+    }
+
     /**
      * Returns the response in wire format. Returns null if the packet is malformed, has too many
      * records, has no question, or is itself a response.

@@ -47,8 +47,10 @@ public final class DnsServer implements AutoCloseable {
     private static final int BACKLOG = 128;
 
     private final AgentConfig config;
-    private final DnsQueryHandler blockingHandler;
-    private final DnsQueryHandler nonBlockingHandler;
+    private final ServerClient serverClient;
+    private final Metrics metrics;
+    private volatile DnsQueryHandler blockingHandler;
+    private volatile DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final Semaphore catalogQuerySlots = new Semaphore(MAX_BLOCKED_QUERIES);
 
@@ -78,8 +80,19 @@ public final class DnsServer implements AutoCloseable {
 
     public DnsServer(AgentConfig config, ServerClient serverClient, Metrics metrics) {
         this.config = config;
+        this.serverClient = serverClient;
+        this.metrics = metrics;
         this.blockingHandler = new DnsQueryHandler(config, serverClient, metrics, true);
         this.nonBlockingHandler = new DnsQueryHandler(config, serverClient, metrics, false);
+    }
+
+    /** Applies {@code dns_config} and the recursors to new queries. */
+    public void reload(AgentConfig next) {
+        // Keep the handlers if possible, because they cache the responses of other datacenters.
+        if (!next.dns().equals(blockingHandler.config())) {
+            blockingHandler = new DnsQueryHandler(next, serverClient, metrics, true);
+            nonBlockingHandler = new DnsQueryHandler(next, serverClient, metrics, false);
+        }
     }
 
     /**

@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.HttpStatus;
@@ -68,6 +69,8 @@ public final class HttpApi implements AutoCloseable {
     private final AclCache tokens;
     private final HttpListeners listeners;
     private final Server jetty;
+    private final PerClientConnectionLimiter connections;
+    private final AtomicReference<AgentConfig> current;
 
     public HttpApi(
             AgentConfig config,
@@ -78,13 +81,14 @@ public final class HttpApi implements AutoCloseable {
             Metrics metrics) {
         tokens = new AclCache(serverClient, control.tokens(), config, virtualThreads);
         local.restrictAliases(tokens::allows);
+        current = new AtomicReference<>(config);
         var table = RouteTable.builder();
         ClusterRoutes.addTo(table, serverClient, config, membership);
-        LocalRoutes.addTo(table, config, serverClient, local, membership, control, metrics);
+        LocalRoutes.addTo(table, current::get, serverClient, local, membership, control, metrics);
         routes = table.build();
         var router = new RequestRouter(routes, config, tokens);
         var dispatcher = new Dispatcher(routes, config, metrics, tokens);
-        var connections =
+        connections =
                 new PerClientConnectionLimiter(
                         config.http().limits().httpMaxConnsPerClient(),
                         FileDescriptorLimit.share(9));
@@ -157,8 +161,18 @@ public final class HttpApi implements AutoCloseable {
         return listeners.certificates();
     }
 
-    /** Reloads the HTTPS certificates, which are the only reloadable HTTP setting. */
+    /** Applies the reloadable settings, except for those of TLS. */
     public void reload(AgentConfig next) {
+        current.set(next);
+        connections.setLimit(next.http().limits().httpMaxConnsPerClient());
+    }
+
+    /**
+     * Applies the TLS settings and certificates to new HTTPS connections.
+     *
+     * @throws IOException if a file is invalid, in which case the previous settings stay in effect
+     */
+    public void reloadTls(AgentConfig next) throws IOException {
         listeners.reload(next);
     }
 

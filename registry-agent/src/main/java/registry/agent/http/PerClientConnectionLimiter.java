@@ -28,7 +28,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
      */
     private static final long REJECTED_IDLE_TIMEOUT_MILLIS = 2_000;
 
-    private final int limit;
+    private volatile int limit;
     private final ConnectionLimiter<Connection> open;
     private final ConcurrentHashMap<InetAddress, Integer> counts = new ConcurrentHashMap<>();
 
@@ -54,6 +54,11 @@ final class PerClientConnectionLimiter implements Connection.Listener {
                         maxTotal,
                         Integer.MAX_VALUE,
                         connection -> connection.getEndPoint().close());
+    }
+
+    /** Changes the limit for new connections and requests. */
+    void setLimit(int next) {
+        limit = next;
     }
 
     @Override

@@ -280,6 +280,35 @@ class ConfigLoaderTest {
         assertThat(before.changesRequiringRestart(sources.load())).containsExactly("ports.http");
     }
 
+    @Test
+    void reloadAppliesOnlyReloadableKeys() {
+        String tls = "ca_file = \"/a\" cert_file = \"/c\" key_file = \"/k\" ";
+        LoadedConfig running = sources.file("a.hcl", tls + "locality { zone = \"z\" }").load();
+        sources.write(
+                "a.hcl",
+                tls
+                        + """
+                        datacenter = "dc2" domain = "other" verify_server_hostname = true
+                        dns_config { soa { retry = 7 } } acl { tokens { default = "t" } }
+                        """);
+
+        LoadedConfig next = sources.reload(running);
+
+        assertThat(running.changesRequiringRestart(next)).containsExactly("datacenter", "domain");
+        assertThat(next.config().rpcTls().serverName()).isEqualTo("server.dc1.consul");
+        assertThat(next.config().dns().soa().retry()).isEqualTo(7);
+        assertThat(next.config().node().locality()).isNull();
+        assertThat(next.config().acl().tokens().secrets()).containsValue("t");
+    }
+
+    @Test
+    void addingRpcTlsRequiresRestart() {
+        LoadedConfig running = sources.file("a.hcl", "").load();
+        sources.write("a.hcl", "ca_file = \"/a\" verify_outgoing = true log_level = \"warn\"");
+        assertThat(running.changesRequiringRestart(sources.reload(running)))
+                .containsExactly("ca_file", "verify_outgoing");
+    }
+
     // The following tests cover service, check and watch definitions, and invalid input.
 
     @Test

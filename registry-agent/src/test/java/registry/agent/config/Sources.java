@@ -111,6 +111,13 @@ final class Sources {
                 new ConfigSources(dev, paths, format, fragments, flags), hostDefaults);
     }
 
+    LoadedConfig reload(LoadedConfig running) {
+        return ConfigLoader.reload(
+                new ConfigSources(dev, paths, format, fragments, flags),
+                running,
+                new HostDefaults("here", addresses));
+    }
+
     AgentConfig config() throws ConfigException {
         return load().config();
     }

@@ -26,6 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.TestConfigs;
 import registry.common.client.RegistryClient;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
@@ -216,7 +218,7 @@ class HttpsTest {
     }
 
     @Test
-    void reloadsValidCertificateAndIgnoresInvalidOne(@TempDir Path dir) throws Exception {
+    void reloadsValidCertificateAndRejectsInvalidOne(@TempDir Path dir) throws Exception {
         Path certificate = dir.resolve("cert.pem");
         Path key = dir.resolve("key.pem");
         copy("server", certificate, key);
@@ -226,7 +228,7 @@ class HttpsTest {
             old.get("/v1/kv/none");
             assertThat(old.response().status()).isEqualTo(404);
             copy("renewed", certificate, key);
-            api.http.reload(api.config);
+            api.http.reloadTls(api.config);
             assertThat(subject(tls)).isEqualTo("CN=renewed");
             for (String bad : new String[] {"expired", "mixed", "none"}) {
                 switch (bad) {
@@ -234,12 +236,27 @@ class HttpsTest {
                     case "none" -> Files.delete(key);
                     default -> copy(bad, certificate, key);
                 }
-                api.http.reload(api.config);
+                assertThatThrownBy(() -> api.http.reloadTls(api.config))
+                        .isInstanceOf(IOException.class);
                 assertThat(subject(tls)).as(bad).isEqualTo("CN=renewed");
             }
             old.get("/v1/kv/none");
             assertThat(old.response().status()).isEqualTo(404);
         }
+    }
+
+    @Test
+    void reloadAppliesVerifyIncoming() throws Exception {
+        start("server", "");
+        assertThat(get(client(tls("ca", "", ""))).status()).isEqualTo(200);
+
+        AgentConfig.Https strict = TestConfigs.with(api.config.https(), "verifyIncoming", true);
+        api.http.reloadTls(TestConfigs.with(api.config, "https", strict));
+        assertThatThrownBy(() -> get(client(tls("ca", "", "")))).isInstanceOf(IOException.class);
+        assertThat(get(client(tls("ca", "client", ""))).status()).isEqualTo(200);
+
+        api.http.reloadTls(api.config);
+        assertThat(get(client(tls("ca", "", ""))).status()).isEqualTo(200);
     }
 
     private static void copy(String name, Path certificate, Path key) throws IOException {

@@ -145,8 +145,9 @@ final class TestApi implements AutoCloseable {
 
     private final class Control implements AgentControl {
         @Override
-        public void reload() {
+        public List<String> reload() {
             control.add("reload");
+            return List.of("ports.http", "domain");
         }
 
         @Override

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.Optional;
 import registry.api.HealthCheck;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -38,8 +39,14 @@ public final class LocalAgentCommands {
     }
 
     public static void reload(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.call("Error reloading", "PUT", "/v1/agent/reload", new UrlQuery());
+        Optional<String> restartKeys =
+                agent.call("Error reloading", "PUT", "/v1/agent/reload", new UrlQuery())
+                        .header("X-Registry-Restart-Required");
         terminal.println("Configuration reload triggered");
+        restartKeys.ifPresent(keys ->
+                terminal.printError(
+                        "Changes to these keys take effect only after a restart: "
+                                + keys.replace(",", ", ")));
     }
 
     public static void monitor(Flags flags, Terminal terminal, AgentConnection agent) {

@@ -51,15 +51,21 @@ public final class TransportTls {
 
     private static final Logger LOG = LoggerFactory.getLogger(TransportTls.class);
 
-    /**
-     * The most recently loaded certificates, shared with the instances that {@link #forServerName}
-     * returns.
-     */
-    private final AtomicReference<TlsFiles.Loaded> loaded;
+    /** The current settings, shared with the instances that {@link #forServerName} returns. */
+    private final AtomicReference<Current> current;
 
-    private final Config config;
-    private final String serverName;
-    private final String[] suites;
+    /** The name that replaces the configured server name, or null if there is none. */
+    private final @Nullable String expectedName;
+
+    private record Current(Config config, TlsFiles.Loaded loaded, List<String> suites) {
+        static Current of(Config config, TlsFiles.Loaded loaded) throws IOException {
+            String[] suites = CipherSuites.enabled(loaded.context(), config.cipherSuites);
+            // Prefer ChaCha20. Under the C1 JIT compiler, it uses a third as much CPU time as
+            // AES-GCM for large messages.
+            Arrays.sort(suites, Comparator.comparing(suite -> !suite.contains("CHACHA20")));
+            return new Current(config, loaded, List.of(suites));
+        }
+    }
 
     /**
      * The TLS settings of the RPC port.
@@ -112,21 +118,15 @@ public final class TransportTls {
      * @throws IOException if a file is missing or invalid; the message is intended for the operator
      */
     public TransportTls(Config config) throws IOException {
-        this.config = config;
-        serverName = config.serverName;
-        loaded = new AtomicReference<>(config.files().load(TlsFiles.Trust.CA));
-        suites = CipherSuites.enabled(context(), config.cipherSuites);
-        // Prefer ChaCha20. Under the C1 JIT compiler, it uses a third as much CPU time as AES-GCM
-        // for large messages.
-        Arrays.sort(suites, Comparator.comparing(suite -> !suite.contains("CHACHA20")));
+        this(
+                new AtomicReference<>(Current.of(config, config.files().load(TlsFiles.Trust.CA))),
+                null);
         warnIfCertificateInvalid();
     }
 
-    private TransportTls(TransportTls files, String serverName) {
-        this.loaded = files.loaded;
-        this.config = files.config;
-        this.suites = files.suites;
-        this.serverName = serverName;
+    private TransportTls(AtomicReference<Current> current, @Nullable String expectedName) {
+        this.current = current;
+        this.expectedName = expectedName;
     }
 
     /**
@@ -136,32 +136,39 @@ public final class TransportTls {
      * @param name the expected server name, or an empty string to accept any name
      */
     public TransportTls forServerName(String name) {
-        return new TransportTls(this, config.serverName.isEmpty() ? "" : name);
+        return new TransportTls(current, name);
     }
 
     /**
-     * Reloads the certificates for use by new connections. If the files are invalid, logs an error
-     * and keeps the previous certificates.
+     * Applies the settings and reloads the certificates, for use by new connections.
+     *
+     * @throws IOException if a file is invalid, in which case nothing changes
      */
-    public void reload(Config next) {
-        try {
-            loaded.set(loaded.get().reload(next.files(), TlsFiles.Trust.CA));
-            warnIfCertificateInvalid();
-        } catch (IOException e) {
-            LOG.error(
-                    "failed to reload RPC certificates, keeping the previous ones: error=\"{}\"",
-                    e.getMessage());
-        }
+    public void reload(Config next) throws IOException {
+        current.set(Current.of(next, inUse().reload(next.files(), TlsFiles.Trust.CA)));
+        warnIfCertificateInvalid();
+    }
+
+    private Config config() {
+        return current.get().config;
+    }
+
+    private String serverName() {
+        String configured = config().serverName;
+        return expectedName == null || configured.isEmpty() ? configured : expectedName;
+    }
+
+    private String[] suites() {
+        return current.get().suites.toArray(String[]::new);
     }
 
     /** Returns the certificates that were last loaded successfully. */
     public TlsFiles.Loaded inUse() {
-        return loaded.get();
+        return current.get().loaded;
     }
 
     private void warnIfCertificateInvalid() {
-        loaded.get()
-                .validityError(Instant.now())
+        inUse().validityError(Instant.now())
                 .ifPresent(problem ->
                         LOG.warn(
                                 "other nodes will reject this node's RPC certificate: "
@@ -170,19 +177,20 @@ public final class TransportTls {
     }
 
     private SSLContext context() {
-        return loaded.get().context();
+        return inUse().context();
     }
 
     Admission admission(Keyring keyring) {
-        return config.admission(keyring);
+        return config().admission(keyring);
     }
 
-    boolean isUsedForOutgoing() {
-        return config.verifyOutgoing;
+    /** Returns whether outgoing connections use TLS and verify the server. */
+    public boolean isUsedForOutgoing() {
+        return config().verifyOutgoing;
     }
 
     boolean hasCertificate() {
-        return config.certificate != null;
+        return config().certificate != null;
     }
 
     /**
@@ -198,11 +206,11 @@ public final class TransportTls {
                                 .getSocketFactory()
                                 .createSocket(plain, new ByteArrayInputStream(consumed), false);
         socket.setEnabledProtocols(protocols());
-        socket.setEnabledCipherSuites(suites);
-        if (config.allowAgents) {
-            socket.setWantClientAuth(config.verifyIncoming);
+        socket.setEnabledCipherSuites(suites());
+        if (config().allowAgents) {
+            socket.setWantClientAuth(config().verifyIncoming);
         } else {
-            socket.setNeedClientAuth(config.verifyIncoming);
+            socket.setNeedClientAuth(config().verifyIncoming);
         }
         try {
             socket.startHandshake();
@@ -235,18 +243,17 @@ public final class TransportTls {
         if (TlsError.ALERT_RECEIVED.matches(failure)) {
             String alert = TlsError.alertName(failure);
             reason =
-                    config.certificate == null
+                    config().certificate == null
                             ? "the peer sent the TLS alert "
                                     + alert
                                     + "; if the peer requires a client certificate, set cert_file "
                                     + "and key_file on this node, or set auto_encrypt.allow_tls on "
                                     + "the servers"
-                            : loaded.get()
-                                    .validityError(Instant.now())
+                            : inUse().validityError(Instant.now())
                                     .orElse(
                                             ("the peer rejected this node's TLS settings or "
                                                             + "the certificate in %s (TLS alert %s)")
-                                                    .formatted(config.certificate, alert));
+                                                    .formatted(config().certificate, alert));
         }
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             String message = String.valueOf(cause.getMessage());
@@ -254,9 +261,10 @@ public final class TransportTls {
                     switch (cause) {
                         case CertificateExpiredException e -> "has expired: " + message;
                         case CertificateNotYetValidException e -> "is not valid yet: " + message;
-                        case CertPathBuilderException e -> "is not signed by a CA in " + config.ca;
+                        case CertPathBuilderException e ->
+                                "is not signed by a CA in " + config().ca;
                         case CertificateException e when TlsError.NAME_MISMATCH.matches(e) ->
-                                "is not valid for " + serverName;
+                                "is not valid for " + serverName();
                         default -> "";
                     };
             reason = problem.isEmpty() ? reason : "the peer's certificate " + problem;
@@ -265,7 +273,7 @@ public final class TransportTls {
     }
 
     private String[] protocols() {
-        return config.onlyTls13 ? TLS_13 : TLS_12_AND_13;
+        return config().onlyTls13 ? TLS_13 : TLS_12_AND_13;
     }
 
     /**
@@ -273,6 +281,7 @@ public final class TransportTls {
      * handshake.
      */
     SSLSocket dial(Socket plain) throws IOException {
+        String serverName = serverName();
         String name = serverName.isEmpty() ? plain.getInetAddress().getHostAddress() : serverName;
         var socket =
                 (SSLSocket)
@@ -281,7 +290,7 @@ public final class TransportTls {
                                 .createSocket(plain, name, plain.getPort(), true);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setProtocols(protocols());
-        parameters.setCipherSuites(suites);
+        parameters.setCipherSuites(suites());
         if (!serverName.isEmpty()) {
             parameters.setEndpointIdentificationAlgorithm("HTTPS");
         }
@@ -312,7 +321,7 @@ public final class TransportTls {
 
     private boolean isServerName(List<?> name) {
         return name.getFirst().equals(DNS_NAME)
-                && config.serverName.equalsIgnoreCase(String.valueOf(name.get(1)));
+                && config().serverName.equalsIgnoreCase(String.valueOf(name.get(1)));
     }
 
     private static @Nullable X509Certificate certificate(SSLSocket peer) {

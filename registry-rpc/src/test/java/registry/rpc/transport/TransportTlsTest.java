@@ -285,12 +285,43 @@ class TransportTlsTest {
     }
 
     @Test
+    void reloadAppliesVerificationSettings() throws Exception {
+        var lenient =
+                new TransportTls.Config(
+                        file("ca.pem"),
+                        file("server.pem"),
+                        file("server.key"),
+                        false,
+                        false,
+                        false,
+                        "",
+                        false,
+                        List.of());
+        var server = new TransportTls(lenient);
+        var client = new TransportTls(lenient);
+        InetSocketAddress at = serve(server, false);
+        assertConnects(dial(client, at));
+
+        TransportTls.Config strict =
+                tlsConfig(file("ca.pem"), file("server.pem"), file("server.key"));
+        server.reload(strict);
+        requestCount.set(0);
+        assertRejected(dial(client, at));
+        client.reload(strict);
+        assertConnects(dial(client, at));
+    }
+
+    @Test
     void keepsCertificatesWhenReloadFails(@TempDir Path dir) throws Exception {
         var server =
                 new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), file("server.key")));
         InetSocketAddress at = serve(server, false);
-        server.reload(tlsConfig(file("ca.pem"), file("server.pem"), file("client.key")));
-        server.reload(tlsConfig(dir.resolve("none"), file("server.pem"), file("server.key")));
+        for (var invalid :
+                List.of(
+                        tlsConfig(file("ca.pem"), file("server.pem"), file("client.key")),
+                        tlsConfig(dir.resolve("none"), file("server.pem"), file("server.key")))) {
+            assertThatThrownBy(() -> server.reload(invalid)).isInstanceOf(IOException.class);
+        }
         assertConnects(dial(tls("client", true, true, NAME), at));
     }
 

@@ -211,8 +211,8 @@ public final class HttpListeners implements AutoCloseable {
         return certificates == null ? null : certificates.inUse();
     }
 
-    /** Reloads the HTTPS certificates. Existing connections are not affected. */
-    public void reload(AgentConfig next) {
+    /** Reloads the HTTPS settings and certificates. Existing connections are not affected. */
+    public void reload(AgentConfig next) throws IOException {
         if (certificates != null) {
             certificates.reload(next.https());
         }

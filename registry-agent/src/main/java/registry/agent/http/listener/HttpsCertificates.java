@@ -17,6 +17,7 @@ final class HttpsCertificates {
                     + "\"registry reload\"";
 
     private final SslContextFactory.Server factory = new SslContextFactory.Server();
+    private final String[] weakSuites = factory.getExcludeCipherSuites();
     private volatile TlsFiles.Loaded loaded;
 
     /**
@@ -34,7 +35,11 @@ final class HttpsCertificates {
                                 "HTTPS certificate is not valid, so clients may reject it: {}; {}",
                                 problem,
                                 RENEWAL_HINT));
-        factory.setSslContext(loaded.context());
+        configure(loaded, config, CipherSuites.enabled(loaded.context(), config.cipherSuites()));
+    }
+
+    private void configure(TlsFiles.Loaded files, Https config, String[] suites) {
+        factory.setSslContext(files.context());
         factory.setNeedClientAuth(config.verifyIncoming());
         factory.setRenegotiationAllowed(false);
         factory.setExcludeProtocols();
@@ -42,11 +47,9 @@ final class HttpsCertificates {
                 config.onlyTls13()
                         ? new String[] {"TLSv1.3"}
                         : new String[] {"TLSv1.3", "TLSv1.2"});
-        if (!config.cipherSuites().isEmpty()) {
-            factory.setExcludeCipherSuites();
-            factory.setIncludeCipherSuites(
-                    CipherSuites.enabled(loaded.context(), config.cipherSuites()));
-        }
+        boolean usesDefaults = config.cipherSuites().isEmpty();
+        factory.setExcludeCipherSuites(usesDefaults ? weakSuites : new String[0]);
+        factory.setIncludeCipherSuites(usesDefaults ? new String[0] : suites);
     }
 
     TlsFiles.Loaded inUse() {
@@ -58,19 +61,19 @@ final class HttpsCertificates {
     }
 
     /**
-     * Reloads the certificate, the key and the CAs, which then apply to new connections. If the
-     * files are invalid, logs an error and keeps the current certificate.
+     * Reloads the settings, the certificate, the key and the CAs, which then apply to new
+     * connections.
+     *
+     * @throws IOException if a file is invalid, in which case nothing changes
      */
-    void reload(Https config) {
+    void reload(Https config) throws IOException {
+        TlsFiles.Loaded next = loaded.reload(config.files(), TlsFiles.Trust.CA);
+        String[] suites = CipherSuites.enabled(next.context(), config.cipherSuites());
         try {
-            TlsFiles.Loaded next = loaded.reload(config.files(), TlsFiles.Trust.CA);
-            factory.reload(contextFactory -> contextFactory.setSslContext(next.context()));
-            loaded = next;
+            factory.reload(_ -> configure(next, config, suites));
         } catch (Exception e) {
-            LOG.error(
-                    "failed to reload HTTPS certificate, keeping the current one: {}; {}",
-                    e.getMessage(),
-                    RENEWAL_HINT);
+            throw new IOException(e.getMessage(), e);
         }
+        loaded = next;
     }
 }

@@ -13,9 +13,10 @@ public interface AgentControl {
     /**
      * Reloads the configuration, as SIGHUP does. An invalid configuration is not applied.
      *
+     * @return the changed keys that take effect only after a restart
      * @throws registry.api.ApiException if the configuration is invalid
      */
-    void reload();
+    List<String> reload();
 
     /**
      * Leaves the cluster gracefully and blocks until the leave is complete. Shutdown then waits up

@@ -49,8 +49,11 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                 "PUT",
                 "/v1/agent/reload",
                 request -> {
-                    control.reload();
-                    return ApiResponse.empty(200);
+                    String keys = String.join(",", control.reload());
+                    ApiResponse response = ApiResponse.empty(200);
+                    return keys.isEmpty()
+                            ? response
+                            : response.with("X-Registry-Restart-Required", keys);
                 });
     }
 

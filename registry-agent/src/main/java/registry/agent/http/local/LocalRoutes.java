@@ -1,5 +1,6 @@
 package registry.agent.http.local;
 
+import java.util.function.Supplier;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.Membership;
 import registry.agent.http.route.RouteTable;
@@ -13,12 +14,13 @@ public final class LocalRoutes {
 
     public static void addTo(
             RouteTable.Builder table,
-            AgentConfig config,
+            Supplier<AgentConfig> current,
             ServerClient serverClient,
             LocalState local,
             Membership membership,
             AgentControl control,
             Metrics metrics) {
+        AgentConfig config = current.get();
         new AgentRoutes(config, membership, control).addTo(table);
         new AgentTokenRoutes(serverClient, control.tokens()).addTo(table);
         new AgentServiceRoutes(config, local).addTo(table);
@@ -28,7 +30,7 @@ public final class LocalRoutes {
         new EventRoutes(config, membership, local).addTo(table);
         new MonitorRoutes(control, config.node().name()).addTo(table);
         ReadinessRoute.of(config, serverClient).addTo(table);
-        new UiRoutes(config).addTo(table);
-        new UnsupportedRoutes(config.http().enableDebug()).addTo(table);
+        new UiRoutes(current).addTo(table);
+        new UnsupportedRoutes(() -> current.get().http().enableDebug()).addTo(table);
     }
 }

@@ -2,6 +2,7 @@ package registry.agent.http.local;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.http.route.ApiRequest;
@@ -12,17 +13,20 @@ import registry.rpc.ApiResponse;
 
 /** Serves the web UI at {@code /ui/}. */
 final class UiRoutes {
-    private final AgentConfig config;
+    private final Supplier<AgentConfig> current;
 
     @GuardedBy("this")
     private @Nullable UiDocument document;
 
-    UiRoutes(AgentConfig config) {
-        this.config = config;
+    @GuardedBy("this")
+    private AgentConfig.@Nullable Ui documentSettings;
+
+    UiRoutes(Supplier<AgentConfig> current) {
+        this.current = current;
     }
 
     void addTo(RouteTable.Builder table) {
-        if (config.ui().enabled()) {
+        if (current.get().ui().enabled()) {
             RouteTable.Builder page = table.with(RequiredPermission.NONE);
             for (String method : List.of("GET", "HEAD")) {
                 page.add(method, "/ui/", this::serve);
@@ -36,8 +40,10 @@ final class UiRoutes {
      * agent's startup.
      */
     private synchronized UiDocument document() {
-        if (document == null) {
+        AgentConfig config = current.get();
+        if (document == null || !config.ui().equals(documentSettings)) {
             document = UiDocument.build(config);
+            documentSettings = config.ui();
         }
         return document;
     }

@@ -2,6 +2,7 @@ package registry.agent.http.local;
 
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.RequiredPermission;
@@ -16,7 +17,7 @@ import registry.rpc.acl.Resource;
  * mesh, configuration entries, cluster peering and profiling. The responses are modeled on Consul
  * 1.9.8, except for cluster peering, which that version does not have.
  */
-record UnsupportedRoutes(boolean debug) {
+record UnsupportedRoutes(BooleanSupplier debug) {
     private static final String ACL_DISABLED = "ACL support disabled";
 
     void addTo(RouteTable.Builder table) {
@@ -72,7 +73,9 @@ record UnsupportedRoutes(boolean debug) {
      * with status 401 unless {@code enable_debug} is set.
      */
     private ApiResponse profile() {
-        return debug ? ApiResponse.text(200, stacks()) : ApiResponse.text(401, ACL_DISABLED);
+        return debug.getAsBoolean()
+                ? ApiResponse.text(200, stacks())
+                : ApiResponse.text(401, ACL_DISABLED);
     }
 
     private static String stacks() {
