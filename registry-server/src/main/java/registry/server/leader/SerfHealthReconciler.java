@@ -262,6 +262,9 @@ public final class SerfHealthReconciler {
                         && node.address().equals(member.address())
                         && node.id().equals(Keys.fold(member.id()));
         NodeService service = member.server() ? consulService(member) : null;
+        if (service == null) {
+            deregisterFormerServer(state, member.name());
+        }
         if (sameNode
                 && state.index(IndexKeys.awaited(member.name())) == 0
                 && (service == null || hasConsulService(state, member.name(), service))
@@ -283,6 +286,19 @@ public final class SerfHealthReconciler {
                         service,
                         List.of(SerfHealth.passing(member.name())),
                         sameNode));
+    }
+
+    /**
+     * Removes the {@code consul} service of a server that has returned as a client agent. A service
+     * with that ID that a user has registered lacks the server metadata, and is kept.
+     */
+    private void deregisterFormerServer(State state, String node) {
+        Instance instance = CatalogTable.instance(state, node, CONSUL);
+        Map<String, String> meta = instance == null ? null : instance.service().meta();
+        if (meta != null && meta.containsKey("raft_version")) {
+            log.info("member is no longer a server, deregistering consul service: name={}", node);
+            catalog.remove(new CatalogDeregistration("", node, CONSUL, ""));
+        }
     }
 
     /**

@@ -53,6 +53,22 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
+    void deregistersConsulServiceOfServerThatBecameClient() {
+        test.register(
+                """
+                {"Node":"n3","Address":"10.0.0.3","Service":{"Service":"consul"}}\
+                """);
+        test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 8300, MembershipView.State.ALIVE);
+        await().until(() -> test.text("GET /v1/catalog/service/", "consul").contains("\"n2\""));
+
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
+
+        await().until(() -> !test.text("GET /v1/catalog/service/", "consul").contains("\"n2\""));
+        assertThat(test.text("GET /v1/catalog/service/", "consul")).contains("\"n1\"", "\"n3\"");
+    }
+
+    @Test
     void deregistersMemberThatLeft() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
