@@ -76,6 +76,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private final StateStore store;
     private final Consensus consensus;
     private final MembershipView members;
+    private final String selfId;
     private final AutopilotHealthMonitor autopilot;
     private final Supplier<List<Finding>> otherProblems;
     private final Clock clock;
@@ -116,6 +117,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     /**
      * Creates the endpoint without starting its background task.
      *
+     * @param selfId the node ID of this server
      * @param otherProblems supplies problems from other parts of the server, such as ACL
      *     replication
      */
@@ -123,9 +125,11 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             StateStore store,
             Consensus consensus,
             MembershipView members,
+            String selfId,
             AutopilotHealthMonitor autopilot,
             Supplier<List<Finding>> otherProblems,
             Clock clock) {
+        this.selfId = selfId;
         this.otherProblems = otherProblems;
         this.store = store;
         this.consensus = consensus;
@@ -309,7 +313,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                                         (one, _) -> one));
         var current = new TreeMap<String, Absent>();
         for (Consensus.Peer peer : consensus.peers()) {
-            if (peer.voter() && !alive.containsKey(peer.id())) {
+            // Gossip lists this server as alive only after its agent has finished starting.
+            if (peer.voter() && !alive.containsKey(peer.id()) && !peer.id().equals(selfId)) {
                 String name = displayName(peer);
                 Absent previous = previouslyMissing.get(name);
                 boolean nameIsAlive = alive.containsValue(name);

@@ -36,6 +36,7 @@ public final class HealthSummaryFeature implements Feature {
                                         server.store(),
                                         server.consensus(),
                                         server.members(),
+                                        server.config().nodeId(),
                                         AutopilotFeature.healthMonitor(server),
                                         () -> {
                                             AclReplicator replicator =

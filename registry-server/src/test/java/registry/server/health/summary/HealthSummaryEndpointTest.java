@@ -22,7 +22,7 @@ class HealthSummaryEndpointTest {
     private final AutopilotHealthMonitor autopilot =
             new AutopilotHealthMonitor(store, consensus, members, AutopilotConfig.DEFAULT, clock);
     private final HealthSummaryEndpoint endpoint =
-            new HealthSummaryEndpoint(store, consensus, members, autopilot, List::of, clock);
+            new HealthSummaryEndpoint(store, consensus, members, "s1", autopilot, List::of, clock);
 
     /** The test does not start the background thread, so the result cannot depend on its timing. */
     @Test
@@ -39,6 +39,14 @@ class HealthSummaryEndpointTest {
         assertThat(endpoint.servers().unavailable())
                 .as("the start time of the failure does not move")
                 .isEqualTo(unavailable);
+    }
+
+    @Test
+    void doesNotReportItselfWhileStarting() {
+        for (String name : List.of("s1", "s2", "s3")) {
+            members.put(name, "10.0.0.1", 8300, State.STARTING, name);
+        }
+        assertThat(endpoint.servers().unavailable()).containsOnlyKeys("s2", "s3");
     }
 
     @Test
