@@ -187,10 +187,7 @@ final class ClusterComponents {
                 remoteDatacenters == null
                         ? localServer
                         : new QueryFailover(
-                                localServer,
-                                remoteDatacenters::names,
-                                remoteDatacenters::in,
-                                remoteDatacenters::discoveryError),
+                                localServer, remoteDatacenters::names, remoteDatacenters::in),
                 transport,
                 storage.node.id(),
                 IpAddresses.withPort(config.addresses().advertise(), config.ports().server()),

@@ -9,12 +9,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.PreparedQuery.Failover;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
-import registry.rpc.Datacenters;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -26,15 +26,14 @@ import registry.rpc.ServerRequest;
  * @param serverClient the client for the local server, which receives every request first
  * @param names supplies the names of the other datacenters, nearest first
  * @param servers returns the client for a datacenter
- * @param discoveryError supplies the error that explains why {@code names} may be incomplete, or
- *     null if it is complete; see {@link Datacenters#discoveryError}
  */
 public record QueryFailover(
         ServerClient serverClient,
         Supplier<List<String>> names,
-        Function<String, ServerClient> servers,
-        Supplier<@Nullable ApiException> discoveryError)
+        Function<String, ServerClient> servers)
         implements ServerClient.Forwarding {
+    private static final Logger log = LoggerFactory.getLogger(QueryFailover.class);
+
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         if (request.route() != QueryEndpoint.EXECUTE) {
@@ -84,11 +83,10 @@ public record QueryFailover(
     }
 
     /**
-     * Executes the query in each target datacenter until one returns an instance.
+     * Executes the query in each target datacenter until one returns an instance. As in Consul, a
+     * datacenter that cannot be queried is skipped.
      *
      * @param localResponse the response of this datacenter, which contains the query definition
-     * @throws ApiException if no instance was found and at least one target datacenter could not be
-     *     queried
      */
     private ApiResponse failOver(ServerRequest request, ApiResponse localResponse)
             throws InterruptedException {
@@ -101,9 +99,6 @@ public record QueryFailover(
                 Json.read(Json.write(result.path("Query").path("Failover")), Failover.class);
         List<String> known = names.get();
         Set<String> targets = targets(failover, known);
-        boolean needsUnknownDatacenter =
-                failover.nearestN() > known.size() || !known.containsAll(targets);
-        ApiException lastError = needsUnknownDatacenter ? discoveryError.get() : null;
         // Unknown datacenters are skipped and do not count as failovers.
         targets.retainAll(known);
         int failovers = 0;
@@ -114,17 +109,17 @@ public record QueryFailover(
                         (ObjectNode)
                                 Json.tree(servers.apply(datacenter).call(remoteRequest).body());
             } catch (ApiException e) {
-                lastError = e;
+                log.debug(
+                        "failed to execute prepared query in another datacenter: datacenter={} error=\"{}\"",
+                        datacenter,
+                        e.text());
                 continue;
             }
             if (!result.path("Nodes").isEmpty()) {
-                lastError = null;
                 break;
             }
         }
-        if (lastError != null) {
-            throw lastError;
-        }
+
         result.remove("Query");
         result.set("DNS", dns);
         result.put("Failovers", failovers);

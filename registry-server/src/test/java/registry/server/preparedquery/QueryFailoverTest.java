@@ -2,11 +2,9 @@ package registry.server.preparedquery;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,14 +25,8 @@ class QueryFailoverTest {
     @AutoClose private final TestServer empty = new TestServer();
     @AutoClose private final TestServer full = new TestServer();
 
-    private @Nullable ApiException discoveryError;
-
     private final ServerClient server =
-            new QueryFailover(
-                    local.server,
-                    () -> List.of("empty", "full", "away"),
-                    this::servers,
-                    () -> discoveryError);
+            new QueryFailover(local.server, () -> List.of("empty", "full", "away"), this::servers);
 
     private ServerClient servers(String datacenter) {
         return switch (datacenter) {
@@ -75,6 +67,8 @@ class QueryFailoverTest {
                 "{\"NearestN\":1,\"Datacenters\":[\"empty\",\"full\"]} | 2 | 1",
                 "{\"Datacenters\":[\"unknown\",\"full\",\"empty\"]}    | 1 | 1",
                 "{\"Datacenters\":[\"away\",\"full\"]}                | 2 | 1",
+                "{\"Datacenters\":[\"away\",\"empty\"]}               | 2 | 0",
+                "{\"Datacenters\":[\"empty\",\"later\"]}              | 1 | 0",
                 "{\"Targets\":[{\"Datacenter\":\"full\"}]}            | 1 | 1",
                 "{}                                               | 0 | 0"
             })
@@ -86,23 +80,6 @@ class QueryFailoverTest {
         assertThat(response.path("Nodes")).hasSize(expectedInstances);
         assertThat(response.path("DNS").path("TTL").asText()).isEqualTo("7s");
         assertThat(response.has("Query")).isFalse();
-    }
-
-    /**
-     * An unreachable datacenter must cause an error. Consul returns an empty list instead, which
-     * clients take to mean that the service has no instances.
-     */
-    @Test
-    void failsInsteadOfReturningEmptyResultWhenDatacenterIsUnreachable() {
-        assertThatThrownBy(() -> run("{\"Datacenters\":[\"away\",\"empty\"]}")).hasMessage("away");
-    }
-
-    /** Shortly after startup, some datacenters may not have been discovered yet. */
-    @Test
-    void failsWhenTargetDatacenterIsNotYetDiscovered() {
-        discoveryError = new ApiException(ApiException.Kind.NO_LEADER, "missing");
-        assertThatThrownBy(() -> run("{\"Datacenters\":[\"empty\",\"later\"]}"))
-                .hasMessage("missing");
     }
 
     @Test
