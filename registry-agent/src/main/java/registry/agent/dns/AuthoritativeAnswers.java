@@ -89,7 +89,8 @@ record AuthoritativeAnswers(
 
     private ResponseBuilder answerName(Lookup lookup) {
         List<String> labels = DnsNames.labels(lookup.name());
-        List<String> prefixLabels = labels.subList(0, labels.size() - name.labels() + 1);
+        List<String> prefixLabels =
+                QuestionName.withoutDcLabel(labels.subList(0, labels.size() - name.labels() + 1));
         String last = prefixLabels.isEmpty() ? "" : prefixLabels.getLast();
         if (last.equals(datacenter) || QuestionName.KEYWORDS.contains(last)) {
             return answerName(lookup, prefixLabels);

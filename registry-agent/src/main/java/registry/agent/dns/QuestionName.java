@@ -52,6 +52,21 @@ sealed interface QuestionName {
             Set.of("node", "service", "query", "addr", "connect", "ingress", "virtual");
 
     /**
+     * Converts the suffix {@code DATACENTER.dc} of Consul 1.13 to {@code DATACENTER}. A {@code dc}
+     * in the position of the datacenter is kept, because it is the name of a datacenter.
+     */
+    static List<String> withoutDcLabel(List<String> labels) {
+        if (labels.isEmpty() || !labels.getLast().equals("dc")) {
+            return labels;
+        }
+        List<String> rest = labels.subList(0, labels.size() - 1);
+        boolean isDatacenter =
+                !rest.isEmpty()
+                        && (KEYWORDS.contains(rest.getLast()) || rest.getLast().startsWith("_"));
+        return isDatacenter ? labels : rest;
+    }
+
+    /**
      * Parses a query name.
      *
      * @param labels the labels that precede the domain, in lowercase

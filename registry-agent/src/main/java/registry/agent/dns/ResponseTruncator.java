@@ -78,8 +78,7 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
                                 Math.max(queryBytes, HEADER_BYTES) * MAX_AMPLIFICATION);
         int maxAnswers =
                 opt == null ? Math.min(config.udpAnswerLimit(), MAX_UDP_ANSWERS) : MAX_TCP_ANSWERS;
-        return new ResponseTruncator(
-                allowedBytes, maxAnswers, opt != null || allowedBytes < clientMaxBytes);
+        return new ResponseTruncator(allowedBytes, maxAnswers, allowedBytes < clientMaxBytes);
     }
 
     /**

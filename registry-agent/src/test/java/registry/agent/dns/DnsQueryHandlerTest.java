@@ -329,12 +329,39 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void setsTcFlagWhenResponseExceedsEdnsSize() throws IOException {
+    void setsTcFlagAboveEdnsSizeOnlyWithEnableTruncate() throws IOException {
         registerInstances(40);
         byte[] query = query("many.service.consul.", Type.SRV, 1232).toWire();
         var answer = new Message(handler("{}").answer(query, false, client("10.0.0.2")));
         assertThat(answer.getSection(Section.ANSWER)).hasSizeBetween(10, 39);
+        assertThat(answer.getHeader().getFlag(Flags.TC)).isFalse();
+        DnsQueryHandler truncating = handler("dns_config { enable_truncate = true }");
+        answer = new Message(truncating.answer(query, false, client("10.0.0.2")));
         assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "dc1, many.service.dc1.dc, NOERROR, 1",
+        "dc1, m0.node.dc1.dc, NOERROR, 1",
+        "dc1, many.service.dc2.dc, NXDOMAIN, 0",
+        "dc1, many.service.dc1.peer, NXDOMAIN, 0",
+        "dc1, many.service.dc, NXDOMAIN, 0",
+        "dc1, service.dc1.dc, NOERROR, 0",
+        "dc1, dc1.dc, NOERROR, 0",
+        "dc1, dc, NOERROR, 0",
+        "dc, many.service.dc, NOERROR, 1",
+        "dc, many.service.dc.dc, NOERROR, 1"
+    })
+    void resolvesNamesWithDcLabel(String datacenter, String name, String rcode, int answers)
+            throws IOException {
+        registerInstances(1);
+        Message answer =
+                udp(
+                        handler("datacenter = \"%s\"".formatted(datacenter)),
+                        query(name + ".consul.", Type.A));
+        assertThat(Rcode.string(answer.getRcode())).isEqualTo(rcode);
+        assertThat(answer.getSection(Section.ANSWER)).hasSize(answers);
     }
 
     @Test

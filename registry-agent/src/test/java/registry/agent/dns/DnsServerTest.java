@@ -110,6 +110,18 @@ class DnsServerTest {
     }
 
     @Test
+    void appliesReloadedSettings() throws Exception {
+        int port = start("", catalog());
+        opened.getFirst().reload(DnsQueryHandlerTest.config("dns_config { node_ttl = \"30s\" }"));
+        for (boolean tcp : new boolean[] {false, true}) {
+            assertThat(query(port, tcp, "a.node.consul.", Type.A).getSection(Section.ANSWER))
+                    .singleElement()
+                    .extracting(Record::getTTL)
+                    .isEqualTo(30L);
+        }
+    }
+
+    @Test
     void backsOffWhileAcceptFailsAndThenRecovers() throws Exception {
         start("", catalog());
         DnsServer server = opened.getFirst();
