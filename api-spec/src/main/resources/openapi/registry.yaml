@@ -4397,7 +4397,7 @@ components:
         H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
         H2PingUseTLS: {type: boolean, description: Whether the HTTP/2 ping check uses TLS.}
         OSService: {type: string}
-        SessionName: {type: string}
+        SessionName: {type: string, description: Must be empty. Session checks are not supported.}
         AliasNode:
           type: string
           description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.

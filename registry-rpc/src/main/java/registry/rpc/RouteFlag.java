@@ -17,7 +17,7 @@ public enum RouteFlag {
      * check to that datacenter's servers.
      */
     FORWARDED,
-    /** The agent takes the target datacenter from the request body instead of from {@code ?dc}. */
+    /** A datacenter in the request body takes precedence over {@code ?dc}. */
     BODY_DATACENTER,
     /**
      * The path ends in a service name. If the token may not read the service, the response must not

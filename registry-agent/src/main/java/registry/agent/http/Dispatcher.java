@@ -17,6 +17,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.http.RouteMatch.Routed;
 import registry.agent.http.route.AclCache;
 import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequestTarget;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
 import registry.agent.metrics.Metrics;
@@ -154,7 +155,7 @@ final class Dispatcher {
     }
 
     private boolean isForRemoteDatacenter(ApiRequest request) {
-        String datacenter = request.query().first("dc");
+        String datacenter = RequestTarget.datacenter(request);
         return !datacenter.isEmpty() && !datacenter.equals(config.node().datacenter());
     }
 }

@@ -2,7 +2,6 @@ package registry.agent.http;
 
 import java.io.InputStream;
 import java.net.InetAddress;
-import java.util.List;
 import java.util.function.UnaryOperator;
 import org.eclipse.jetty.http.HttpFields;
 import org.jspecify.annotations.Nullable;
@@ -11,6 +10,7 @@ import registry.agent.http.RouteMatch.Immediate;
 import registry.agent.http.route.AclCache;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.QueryString;
+import registry.agent.http.route.RequestTarget;
 import registry.agent.http.route.RequestTokenParser;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
@@ -45,8 +45,6 @@ final class RequestRouter {
                             + "key anyway, send the header X-Registry-Path: exact");
 
     private static final ApiResponse BAD_PATH = ApiResponse.text(400, "Bad path encoding");
-
-    private static final List<String> PEERING_PARAMETERS = List.of("peer", "sg", "sameness-group");
 
     private final RouteTable routes;
     private final AgentConfig config;
@@ -202,37 +200,12 @@ final class RequestRouter {
                         pretty,
                         ApiRequest.NO_BODY,
                         InputStream.nullInputStream());
-        String tenancy = tenancyError(request, route.is(RouteFlag.NAMESPACED));
-        return tenancy == null
-                ? new RouteMatch.Routed(route, request)
-                : new Immediate(ApiResponse.text(400, "Bad request: Invalid " + tenancy));
-    }
-
-    /**
-     * Returns an error if the request specifies a non-default partition, a peer cluster or a
-     * sameness group, and otherwise null. If {@code namespaced} is true, a non-default namespace is
-     * an error as well.
-     */
-    private static @Nullable String tenancyError(ApiRequest request, boolean namespaced) {
-        QueryString query = request.query();
-        String namespace = request.header("X-Consul-Namespace");
-        if (namespaced && query.has("ns") && !query.first("ns").equals("default")) {
-            return "query parameter: \"ns\" - Namespaces are a Consul Enterprise feature";
+        try {
+            RequestTarget.requireDefaultTenancy(request, route.is(RouteFlag.NAMESPACED));
+        } catch (ApiException e) {
+            return new Immediate(ApiResponse.of(e));
         }
-        if (namespaced && namespace != null && !namespace.equals("default")) {
-            return "header: \"X-Consul-Namespace\" - Namespaces are a Consul Enterprise feature";
-        }
-        if (!query.first("partition").isEmpty() && !query.first("partition").equals("default")) {
-            return "query parameter: \"partition\" - Partitions are a Consul Enterprise feature";
-        }
-        for (String name : PEERING_PARAMETERS) {
-            if (!query.first(name).isEmpty()) {
-                return "query parameter: \""
-                        + name
-                        + "\" - cluster peering and sameness groups are not supported";
-            }
-        }
-        return null;
+        return new RouteMatch.Routed(route, request);
     }
 
     private static RouteMatch redirect(RequestInfo info, String path) {

@@ -11,6 +11,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
@@ -35,7 +36,7 @@ public final class Filter {
 
     /** The fields that filters cannot select. */
     private static final List<String> HIDDEN_FIELDS =
-            List.of("ContentHash", "CreateIndex", "Definition", "ModifyIndex");
+            List.of("ContentHash", "CreateIndex", "ModifyIndex");
 
     private static final ClassValue<Map<String, AnnotatedMember>> FIELDS =
             new ClassValue<>() {
@@ -173,7 +174,7 @@ public final class Filter {
         }
         if (raw == String.class) {
             Predicate<String> test = text(match);
-            return value -> test.test(String.valueOf(value));
+            return value -> test.test(Objects.toString(value, ""));
         }
         if (raw == boolean.class) {
             requireOperator(match, Operator.EQUAL);

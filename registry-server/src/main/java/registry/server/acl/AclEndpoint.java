@@ -20,6 +20,7 @@ import registry.api.ErrorTexts;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.rpc.acl.AccessLevel;
@@ -177,23 +178,24 @@ public record AclEndpoint(
             @Nullable Permission permission,
             BiFunction<AclEndpoint, ServerRequest, ReadPlan> handler,
             String... params) {
-        return ServerRoute.unfilteredQuery(
-                path,
-                (_, _, caller, _) -> {
-                    if (permission != null) {
-                        caller.require(permission);
-                    }
-                },
-                (endpoint, request) -> {
-                    endpoint.requireEnabled();
-                    return handler.apply(endpoint, request);
-                },
-                params);
+        return ServerRoute.<AclEndpoint>unfilteredQuery(
+                        path,
+                        (_, _, caller, _) -> {
+                            if (permission != null) {
+                                caller.require(permission);
+                            }
+                        },
+                        (endpoint, request) -> {
+                            endpoint.requireEnabled();
+                            return handler.apply(endpoint, request);
+                        },
+                        params)
+                .with(RouteFlag.NAMESPACED);
     }
 
     private static ServerRoute<AclEndpoint> write(
             String method, String path, ServerRoute.Handler<AclEndpoint> handler) {
-        return ServerRoute.write(method, path, onReadyLeader(handler));
+        return ServerRoute.write(method, path, onReadyLeader(handler)).with(RouteFlag.NAMESPACED);
     }
 
     private static ServerRoute<AclEndpoint> leaderQuery(

@@ -13,6 +13,7 @@ import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
@@ -96,15 +97,18 @@ final class AuthMethodEndpoint {
             TableDef<?> table,
             BiFunction<State, ServerRequest, Object> reader,
             String... params) {
-        return ServerRoute.unfilteredQuery(
-                path,
-                ServerRoute.Check.needs(READ),
-                (endpoint, request) -> {
-                    endpoint.requireAclsEnabled();
-                    return ReadPlan.of(table.name(), (state, _) -> reader.apply(state, request))
-                            .uncached();
-                },
-                params);
+        return ServerRoute.<AuthMethodEndpoint>unfilteredQuery(
+                        path,
+                        ServerRoute.Check.needs(READ),
+                        (endpoint, request) -> {
+                            endpoint.requireAclsEnabled();
+                            return ReadPlan.of(
+                                            table.name(),
+                                            (state, _) -> reader.apply(state, request))
+                                    .uncached();
+                        },
+                        params)
+                .with(RouteFlag.NAMESPACED);
     }
 
     private static ServerRoute<AuthMethodEndpoint> change(
@@ -120,16 +124,17 @@ final class AuthMethodEndpoint {
 
     private static ServerRoute<AuthMethodEndpoint> write(
             String method, String path, ServerRoute.Handler<AuthMethodEndpoint> handler) {
-        return ServerRoute.write(
-                method,
-                path,
-                (endpoint, state, caller, request) -> {
-                    endpoint.requireAclsEnabled();
-                    if (!endpoint.server.consensus().isReadyLeader()) {
-                        throw ApiException.noLeader();
-                    }
-                    return handler.handle(endpoint, state, caller, request);
-                });
+        return ServerRoute.<AuthMethodEndpoint>write(
+                        method,
+                        path,
+                        (endpoint, state, caller, request) -> {
+                            endpoint.requireAclsEnabled();
+                            if (!endpoint.server.consensus().isReadyLeader()) {
+                                throw ApiException.noLeader();
+                            }
+                            return handler.handle(endpoint, state, caller, request);
+                        })
+                .with(RouteFlag.NAMESPACED);
     }
 
     private void requireAclsEnabled() {

@@ -128,6 +128,11 @@ public record RegistrationValidator(
         if (HealthChange.isReservedId(id)) {
             throw ApiException.badRequest(HealthChange.RESERVED_ID_ERROR);
         }
+        if (c.definition().sessionName() != null) {
+            throw ApiException.badRequest(
+                    "check \"%s\": Definition.SessionName is set, but session checks are not supported; remove the field",
+                    id);
+        }
         return c.with(check -> {
             check.node = node;
             check.checkId = id;

@@ -51,6 +51,26 @@ class CatalogEndpointTest {
     }
 
     @Test
+    void rejectsSessionCheck() {
+        String body =
+                "{'Node':'a','Address':'b','Check':{'Name':'s','Definition':{'SessionName':'%s'}}}"
+                        .replace('\'', '"');
+        assertThat(test.register(body.formatted(""))).isTrue();
+        assertThatThrownBy(() -> test.register(body.formatted("mine")))
+                .hasMessageContaining("session checks are not supported");
+    }
+
+    @Test
+    void filtersOnCheckDefinition() {
+        test.register(
+                "{'Node':'a','Address':'b','Checks':[{'Name':'plain'},{'Name':'remote','Definition':{'GRPC':'a:1'}}]}"
+                        .replace('\'', '"'));
+        assertThat(test.text("GET /v1/health/state/", "any", "filter=Definition.GRPC != \"\""))
+                .contains("remote")
+                .doesNotContain("plain", "serfHealth");
+    }
+
+    @Test
     void agentsMayUseReservedNodeMetadata() {
         assertThat(
                         test.register(

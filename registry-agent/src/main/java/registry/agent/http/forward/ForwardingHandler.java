@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.ReadOptions;
+import registry.agent.http.route.RequestTarget;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteHandler;
 import registry.agent.http.route.RouteTable;
@@ -121,12 +122,11 @@ final class ForwardingHandler {
      */
     ApiResponse forward(RpcRoute route, ApiRequest request) throws InterruptedException {
         var forwarded = ServerRequest.of(route, request.rest(), paramsOf(route, request));
-        ServerClient servers =
+        String inBody =
                 route.has(RouteFlag.BODY_DATACENTER)
-                        ? in(
-                                RequestBodyDecoder.read(
-                                        request.body(), ForwardingHandler::datacenterOf))
-                        : servers(request);
+                        ? RequestBodyDecoder.read(request.body(), ForwardingHandler::datacenterOf)
+                        : "";
+        ServerClient servers = inBody.isEmpty() ? servers(request) : in(inBody);
         return servers.call(forwarded.withBody(request.body()).withClient(request.clientNetwork()));
     }
 
@@ -164,7 +164,7 @@ final class ForwardingHandler {
     private Read read(RpcRoute route, ApiRequest request) {
         boolean discovery = route.has(RouteFlag.DISCOVERY);
         ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
-        String datacenter = request.query().first("dc");
+        String datacenter = RequestTarget.datacenter(request);
         var serverRequest =
                 new ServerRequest(
                         route,
@@ -186,9 +186,9 @@ final class ForwardingHandler {
     /** A parsed read request. */
     private record Read(boolean discovery, ReadOptions options, ServerRequest request) {}
 
-    /** Returns the client for the datacenter in the request's {@code dc} parameter. */
+    /** Returns the client for the datacenter that the request selects. */
     ServerClient servers(ApiRequest request) {
-        return in(request.query().first("dc"));
+        return in(RequestTarget.datacenter(request));
     }
 
     ServerClient in(String datacenter) {

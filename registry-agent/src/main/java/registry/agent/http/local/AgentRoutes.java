@@ -223,6 +223,10 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
     }
 
     private ApiResponse forceLeave(ApiRequest request) {
+        if (request.query().has("wan")) {
+            throw ApiException.badRequest(
+                    "The wan parameter is not supported; remove the server from retry_join_wan instead");
+        }
         membership.forceLeave(request.rest(), request.query().has("prune"));
         return ApiResponse.empty(200);
     }
