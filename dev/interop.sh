@@ -237,7 +237,7 @@ grant() {
         $acl policy create -token "$OPERATOR_TOKEN" -name "${1//./-}" -rules "$CLIENT_RULES" &&
             $acl token create -token "$OPERATOR_TOKEN" -secret "$CLIENT_TOKEN" -policy-name "${1//./-}" $templates
     else
-        $acl token update -token "$OPERATOR_TOKEN" -id anonymous -templated-policy builtin/dns
+        $acl token update -token "$OPERATOR_TOKEN" -id anonymous -append-templated-policy builtin/dns
     fi >"$RUN/grant.log" 2>&1 || { cat "$RUN/grant.log"; FAILED=1; }
     case $1 in
         python3-consul | ansible | nomad) default=$CLIENT_TOKEN ;;

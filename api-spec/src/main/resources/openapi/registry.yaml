@@ -3179,12 +3179,53 @@ paths:
             application/json:
               schema:
                 type: object
-                additionalProperties:
-                  type: object
-                  properties:
-                    TemplateName: {type: string}
-                    Schema: {type: string, description: JSON Schema of the template's variables. Empty if the template has no variables.}
-                    Template: {type: string, description: The template's ACL rules.}
+                additionalProperties: {$ref: '#/components/schemas/AclPolicyTemplate'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/templated-policy/name/{template}:
+    parameters:
+      - {name: template, in: path, required: true, description: 'The name of the template, such as `builtin/service`.', schema: {type: string}}
+    get:
+      operationId: aclTemplatedPolicyRead
+      tags: [acl]
+      summary: Read a templated policy
+      description: 'Required ACL: `acl:read`.'
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclPolicyTemplate'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/templated-policy/preview/{template}:
+    parameters:
+      - {name: template, in: path, required: true, description: 'The name of the template, such as `builtin/service`.', schema: {type: string}}
+    post:
+      operationId: aclTemplatedPolicyPreview
+      tags: [acl]
+      summary: Preview a templated policy
+      description: |-
+        Returns the policy that the template generates. Nothing is stored.
+
+        Required ACL: `acl:read`.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                Name: {type: string, description: The name of the service or node.}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclPolicy'}
+        '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
         '500': {$ref: '#/components/responses/ServerError'}
@@ -3840,6 +3881,13 @@ components:
         properties:
           NodeName: {type: string, description: Name of the node.}
           Datacenter: {type: string, description: Name of the datacenter.}
+    AclPolicyTemplate:
+      type: object
+      properties:
+        TemplateName: {type: string}
+        Schema: {type: string, description: JSON Schema of the template's variables. Empty if the template has no variables.}
+        Template: {type: string, description: The template's ACL rules.}
+        Description: {type: string}
     AclTemplatedPolicies:
       type: array
       description: Policies generated from built-in templates.

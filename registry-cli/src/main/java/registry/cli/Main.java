@@ -7,6 +7,7 @@ import java.security.GeneralSecurityException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -17,6 +18,7 @@ import registry.api.json.Json;
 import registry.cli.acl.AclCommands;
 import registry.cli.acl.AclKind;
 import registry.cli.acl.AuthMethodCommands;
+import registry.cli.acl.TemplatedPolicies;
 import registry.cli.agent.DebugCommand;
 import registry.cli.agent.LocalAgentCommands;
 import registry.cli.agent.OfflineCommands;
@@ -105,6 +107,9 @@ public final class Main {
         ACTIONS.put("acl denials", AclCommands::denials);
         ACTIONS.put("acl replication", AclCommands::replication);
         ACTIONS.put("acl set-agent-token", AclCommands::setAgentToken);
+        ACTIONS.put("acl templated-policy list", TemplatedPolicies::list);
+        ACTIONS.put("acl templated-policy preview", TemplatedPolicies::preview);
+        ACTIONS.put("acl templated-policy read", TemplatedPolicies::read);
         ACTIONS.put("acl token clone", AclCommands::cloneToken);
         ACTIONS.put("agent", OfflineCommands::run);
         ACTIONS.put("catalog datacenters", CatalogCommands::datacenters);
@@ -263,12 +268,23 @@ public final class Main {
         if (VERSION.contains(first)) {
             return run("version", List.of());
         }
+        if (first.matches("--?autocomplete-(un)?install")) {
+            terminal.printError(
+                    "Warning: %s has no effect: to set up completion, see \"%s completion -h\"."
+                            .formatted(first, program));
+            return 0;
+        }
         if (first.startsWith("-")) {
             terminal.printError(
                     "Invalid flags before the subcommand. If these flags are for\nthe subcommand, please put them after the subcommand.\n\n"
                             + usageLine()
                             + "\n"
                             + CommandSpecs.helpHint(program));
+            return 1;
+        }
+        Optional<String> unsupported = Unsupported.commandError(args);
+        if (unsupported.isPresent()) {
+            terminal.printError(unsupported.get());
             return 1;
         }
         List<String> path = COMMANDS.commandPath(args);
@@ -283,14 +299,6 @@ public final class Main {
     }
 
     private int runGroup(String group, List<String> args) {
-        if (group.equals("snapshot") && !args.isEmpty() && args.getFirst().equals("agent")) {
-            terminal.printError(
-                    ("The \"snapshot agent\" command is not supported. Run \"%s snapshot "
-                                    + "save FILE\" from cron, or set snapshot_agent in the server "
-                                    + "configuration.")
-                            .formatted(program));
-            return 1;
-        }
         String first = args.isEmpty() ? "" : args.getFirst();
         if (HELP.contains(first)) {
             terminal.println(COMMANDS.usage(program, group));
@@ -317,6 +325,10 @@ public final class Main {
         Flags flags = COMMANDS.flags(name);
         try (var agent = new AgentConnection(flags, terminal)) {
             if (flags.parse(args, allowsTrailingFlags(name))) {
+                // The agent checks its flags together with its configuration files.
+                if (!name.equals("agent")) {
+                    Unsupported.checkFlags(flags, terminal);
+                }
                 action.run(flags, terminal, agent);
             } else {
                 terminal.println(COMMANDS.usage(program, name));

@@ -28,6 +28,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.AclGrants;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
@@ -103,6 +104,7 @@ class ExtremeValuesTest {
                     entry("PUT /v1/acl/policy/", AclPolicy.class),
                     entry("PUT /v1/acl/role", AclRole.class),
                     entry("PUT /v1/acl/role/", AclRole.class),
+                    entry("POST /v1/acl/templated-policy/preview/", AclGrants.Variables.class),
                     entry("PUT /v1/acl/auth-method", AuthMethod.class),
                     entry("PUT /v1/acl/auth-method/", AuthMethod.class),
                     entry("PUT /v1/acl/binding-rule", BindingRule.class),
@@ -188,9 +190,10 @@ class ExtremeValuesTest {
                     entry("Login.MethodIndex", List.of("999999999")),
                     entry("Roles", List.of()),
                     entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
-                    // Policy names must be unique, and the test cannot delete every policy that it
+                    // Policy and role names must be unique, and the test cannot delete all that it
                     // creates. Provide several names, so that an unused name remains available.
                     entry("AclPolicy.Name", strings("a", "a", "b", "c", "d", "e", "f")),
+                    entry("AclRole.Name", strings("a", "a", "a", "a", "b", "c", "d", "e")),
                     entry("TemplateName", strings("builtin/dns")),
                     entry(
                             "Rules",
@@ -368,6 +371,9 @@ class ExtremeValuesTest {
     private String name(ServerRoute<?> route) {
         if (!route.path().endsWith("/") && !route.path().contains("*")) {
             return "";
+        }
+        if (route.path().contains("/templated-policy/")) {
+            return pathValue("builtin/dns");
         }
         String id = lastIds.getOrDefault(collection(route), "b");
         return pathValue(

@@ -72,6 +72,7 @@ final class OpenApiIT {
             aclBindingRuleCreate | 200 | | {"AuthMethod":"sample","BindType":"service","BindName":"web"} | binding-rule=ID
             aclBindingRuleUpdate | 200 | | {"BindType":"templated-policy","BindName":"builtin/service","BindVars":{"Name":"web"}} |
             aclLogin | 403 | | {"AuthMethod":"sample","BearerToken":"invalid","Meta":{"a":"b"}} |
+            aclTemplatedPolicyPreview | 200 | | {"Name":"web"} |
             aclAuthorize | 200 | | [{"Resource":"key","Segment":"k","Access":"read"}] |
             """;
 
@@ -91,8 +92,18 @@ final class OpenApiIT {
     private final Map<String, String> variables =
             new HashMap<>(
                     Map.of(
-                            "service", "web", "node", "n1", "state", "any", "name", "sample", "key",
-                            "k"));
+                            "service",
+                            "web",
+                            "node",
+                            "n1",
+                            "state",
+                            "any",
+                            "name",
+                            "sample",
+                            "key",
+                            "k",
+                            "template",
+                            "builtin/service"));
     private final Set<String> violations = new TreeSet<>();
     private final Set<String> succeeded = new HashSet<>();
 

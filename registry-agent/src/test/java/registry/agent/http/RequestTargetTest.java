@@ -5,7 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,15 +18,21 @@ import registry.rpc.ServerRequest;
 /** Tests that no write changes local data if it selects another target. */
 class RequestTargetTest {
     private static final byte[] BODY = "{}".getBytes(UTF_8);
-    private TestApi api;
+    private static TestApi api;
 
-    @BeforeEach
-    void start() throws IOException {
+    @BeforeAll
+    static void start() throws IOException {
         api = TestApi.start();
     }
 
-    @AfterEach
-    void stop() {
+    @BeforeEach
+    void forgetRequests() {
+        api.servers.requests.clear();
+        api.servers.writes.clear();
+    }
+
+    @AfterAll
+    static void stop() {
         api.close();
     }
 

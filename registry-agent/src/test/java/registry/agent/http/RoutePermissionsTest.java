@@ -163,6 +163,8 @@ class RoutePermissionsTest {
             POST|/v1/acl/login|/v1/acl/login|not found||{"AuthMethod":"x"}
             POST|/v1/acl/logout|/v1/acl/logout|not created by a login||
             GET|/v1/acl/templated-policies|/v1/acl/templated-policies|-||
+            GET|/v1/acl/templated-policy/name/|/v1/acl/templated-policy/name/builtin/dns|-|acl::read|
+            POST|/v1/acl/templated-policy/preview/|/v1/acl/templated-policy/preview/builtin/dns|-|acl::read|{}
             GET|/v1/acl/|/v1/acl/x|-||
             PUT|/v1/acl/|/v1/acl/x|-||
             POST|/v1/acl/|/v1/acl/x|-||

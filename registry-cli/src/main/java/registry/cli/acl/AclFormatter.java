@@ -44,7 +44,22 @@ final class AclFormatter {
         }
         addMeta(lines, 18, token, meta);
         addGrants(lines, token);
+        if (token.has("ExpandedPolicies")) {
+            addExpandedPolicies(lines, token);
+        }
         return String.join("\n", lines);
+    }
+
+    private static void addExpandedPolicies(List<String> lines, JsonNode token) {
+        lines.add("Effective Policies:");
+        for (JsonNode policy : token.path("ExpandedPolicies")) {
+            lines.add(INDENT + "Policy Name: " + policy.path("Name").asText());
+            policy.path("Rules")
+                    .asText()
+                    .lines()
+                    .forEach(rule -> lines.add(INDENT + INDENT + rule));
+        }
+        lines.add("Default Policy: " + token.path("AgentACLDefaultPolicy").asText());
     }
 
     /** Converts an RFC 3339 time in UTC to Go's default time format, without fractional seconds. */
@@ -82,7 +97,12 @@ final class AclFormatter {
         }
         if (grant.has("TemplateName")) {
             String name = grant.at("/TemplateVariables/Name").asText();
-            return (grant.path("TemplateName").asText() + " " + name).stripTrailing();
+            String next = "\n" + INDENT + INDENT;
+            return grant.path("TemplateName").asText()
+                    + (name.isEmpty() ? "" : next + "Name: " + name)
+                    + next
+                    + "Datacenters: "
+                    + join(grant.path("Datacenters"), "all");
         }
         return grant.path("ID").asText() + " - " + grant.path("Name").asText();
     }

@@ -103,7 +103,8 @@ public enum AclKind {
     public void read(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Error reading " + this;
         String id = flags.isOn("self") ? "self" : resolveId(flags, agent, errorPrefix);
-        show(agent.call(errorPrefix, "GET", path(id), new UrlQuery()), flags, terminal);
+        var query = new UrlQuery().addIf(flags.isOn("expanded"), "expanded", "");
+        show(agent.call(errorPrefix, "GET", path(id), query), flags, terminal);
     }
 
     public void update(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
@@ -135,8 +136,7 @@ public enum AclKind {
                         "Roles", List.of("merge-roles", "role-id", "role-name"),
                         "ServiceIdentities",
                                 List.of("merge-service-identities", "service-identity"),
-                        "NodeIdentities", List.of("merge-node-identities", "node-identity"),
-                        "TemplatedPolicies", List.of("", "templated-policy"));
+                        "NodeIdentities", List.of("merge-node-identities", "node-identity"));
         boolean merges = this != TOKEN && !flags.isOn("no-merge");
         existing.properties()
                 .forEach(field -> {
@@ -153,6 +153,14 @@ public enum AclKind {
                         field.getValue().forEach(body.withArray(field.getKey())::add);
                     }
                 });
+        if ((merges || this == TOKEN) && !TemplatedPolicies.replacesExisting(flags)) {
+            for (JsonNode policy : existing.path("TemplatedPolicies")) {
+                ArrayNode all = body.withArray("TemplatedPolicies");
+                if (all.valueStream().noneMatch(policy::equals)) {
+                    all.add(policy);
+                }
+            }
+        }
         for (String field : List.of("Description", "Rules", "Datacenters")) {
             if ((merges || this == TOKEN) && !body.has(field) && existing.has(field)) {
                 body.set(field, existing.get(field));
@@ -232,13 +240,8 @@ public enum AclKind {
                 List.of(parts[1].split(",", -1)).forEach(datacenters::add);
             }
         }
-        for (String policy : flags.all("templated-policy")) {
-            String[] parts = policy.split(":", 2);
-            ObjectNode template =
-                    body.withArray("TemplatedPolicies").addObject().put("TemplateName", parts[0]);
-            if (parts.length == 2) {
-                template.putObject("TemplateVariables").put("Name", parts[1]);
-            }
+        for (ObjectNode policy : TemplatedPolicies.of(flags)) {
+            body.withArray("TemplatedPolicies").add(policy);
         }
         for (String identity : flagValues(flags, "node-identity")) {
             String[] parts = identity.split(":", -1);

@@ -29,7 +29,16 @@ public final class ServicesCommands {
 
     public static void register(Flags flags, Terminal terminal, AgentConnection agent) {
         boolean hasServiceFlags =
-                Stream.of("address", "id", "kind", "meta", "name", "port", "tag", "tagged-address")
+                Stream.of(
+                                "address",
+                                "id",
+                                "kind",
+                                "meta",
+                                "name",
+                                "port",
+                                "socket",
+                                "tag",
+                                "tagged-address")
                         .anyMatch(flags::isGiven);
         if (!hasServiceFlags && flags.arguments().isEmpty()) {
             throw new CommandException(
@@ -76,6 +85,9 @@ public final class ServicesCommands {
                         .put("Address", flags.get("address"))
                         .put("Kind", flags.get("kind"))
                         .put("Port", Long.parseLong(flags.get("port", "0")));
+        if (flags.isGiven("socket")) {
+            body.put("SocketPath", flags.get("socket"));
+        }
         flags.all("tag").forEach(body.putArray("Tags")::add);
         ObjectNode meta = body.putObject("Meta");
         for (String pair : flags.all("meta")) {

@@ -77,10 +77,12 @@ public final class AgentConnection implements AutoCloseable {
 
     private RegistryClient connect() {
         for (String option : List.of("namespace", "partition")) {
-            if (!List.of("", "default").contains(flags.get(option))) {
+            String variable = "CONSUL_" + option.toUpperCase(Locale.ROOT);
+            String value = flags.get(option, terminal.variable(variable));
+            if (!List.of("", "default").contains(value)) {
                 throw new CommandException(
-                        "-%s=%s: only \"default\" is supported"
-                                .formatted(option, flags.get(option)));
+                        "%s=%s: only \"default\" is supported"
+                                .formatted(flags.isGiven(option) ? "-" + option : variable, value));
             }
         }
         var headers = new TreeMap<String, String>();

@@ -15,6 +15,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import registry.api.compat.ConsulVersion;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -48,7 +50,7 @@ public final class SnapshotCommands {
 
     public static void save(Flags flags, Terminal terminal, AgentConnection agent)
             throws IOException {
-        Path file = file(flags);
+        Path file = withSuffixes(file(flags), flags, agent);
         String format = flags.get("format", "registry");
         if (!format.equals("registry") && !format.equals("consul")) {
             throw new CommandException(
@@ -80,6 +82,25 @@ public final class SnapshotCommands {
             Files.deleteIfExists(partial);
         }
         terminal.println("Saved and verified snapshot to index " + index);
+    }
+
+    /** Inserts the values that {@code -append-filename} names before the file's extension. */
+    private static Path withSuffixes(Path file, Flags flags, AgentConnection agent) {
+        if (flags.get("append-filename").isEmpty()) {
+            return file;
+        }
+        List<String> names = List.of(flags.get("append-filename").split(",", -1));
+        String suffix = names.contains("version") ? "-" + ConsulVersion.TEXT : "";
+        if (names.contains("dc")) {
+            suffix +=
+                    "-"
+                            + agent.getJson(SAVE_FAILED, "/v1/agent/self")
+                                    .at("/Config/Datacenter")
+                                    .asText();
+        }
+        return Path.of(
+                file.toString()
+                        .replaceFirst("(\\.[^./]*)?$", Matcher.quoteReplacement(suffix) + "$0"));
     }
 
     private static void convertToConsulFormat(Path file) throws IOException {

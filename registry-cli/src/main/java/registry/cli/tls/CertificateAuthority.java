@@ -31,18 +31,41 @@ import registry.common.tls.TlsFiles;
  * @param directory the directory for keytool's temporary key store
  */
 record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
-    /** Creates a self-signed CA. */
-    static CertificateAuthority create(Path directory, Duration validity)
+    /**
+     * Creates a self-signed CA.
+     *
+     * @param name the common name, or an empty string for a random one
+     * @param domains the DNS domains for which the CA may sign, or an empty list for all
+     */
+    static CertificateAuthority create(
+            Path directory, Duration validity, String name, List<String> domains)
             throws GeneralSecurityException, IOException, InterruptedException {
-        var number = new BigInteger(127, new SecureRandom());
+        String commonName =
+                name.isEmpty()
+                        ? "Registry Agent CA " + new BigInteger(127, new SecureRandom())
+                        : name;
+        var extensions =
+                new ArrayList<>(List.of("bc:critical=ca:true", "ku:critical=keyCertSign,cRLSign"));
+        if (!domains.isEmpty()) {
+            // The name constraints extension, as specified in RFC 5280, section 4.2.1.10.
+            var permitted = new ByteArrayOutputStream();
+            for (String domain : domains) {
+                permitted.writeBytes(
+                        der(0x30, der(0x82, domain.getBytes(StandardCharsets.US_ASCII))));
+            }
+            extensions.add(
+                    "2.5.29.30:critical="
+                            + HexFormat.of()
+                                    .formatHex(der(0x30, der(0xa0, permitted.toByteArray()))));
+        }
         PrivateKeyEntry keyEntry =
                 generate(
                         directory,
                         null,
-                        "CN=Registry Agent CA %s, O=Registry, C=US".formatted(number),
+                        "CN=\"%s\", O=Registry, C=US"
+                                .formatted(commonName.replaceAll("[\"\\\\]", "\\\\$0")),
                         validity,
-                        "bc:critical=ca:true",
-                        "ku:critical=keyCertSign,cRLSign");
+                        extensions.toArray(String[]::new));
         return new CertificateAuthority(keyEntry, directory);
     }
 

@@ -42,7 +42,13 @@ public record TlsCommands(Path directory) {
     public void createCa(Flags flags, Terminal terminal, AgentConnection agent)
             throws GeneralSecurityException, IOException, InterruptedException {
         requireNoArguments(flags);
-        String prefix = flags.get("domain", "consul") + "-agent-ca";
+        String domain = flags.get("domain", "consul");
+        var permitted = new ArrayList<String>();
+        if (flags.isOn("name-constraint")) {
+            permitted.addAll(flags.all("additional-name-constraint"));
+            permitted.addAll(List.of(domain, "localhost"));
+        }
+        String prefix = domain + "-agent-ca";
         for (Path file : List.of(certificate(prefix), key(prefix))) {
             if (Files.exists(file)) {
                 throw new CommandException(file + " already exists.");
@@ -50,7 +56,9 @@ public record TlsCommands(Path directory) {
         }
         write(
                 prefix,
-                CertificateAuthority.create(directory, days(flags, "1825")).keyEntry(),
+                CertificateAuthority.create(
+                                directory, days(flags, "1825"), flags.get("common-name"), permitted)
+                        .keyEntry(),
                 terminal);
     }
 

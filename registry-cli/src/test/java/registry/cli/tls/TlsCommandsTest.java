@@ -81,6 +81,22 @@ class TlsCommandsTest {
         return run("tls cert create", new TlsCommands(dir)::issue, words);
     }
 
+    @Test
+    void createsCaWithNameAndConstraints() throws Exception {
+        ca(
+                "-domain=d",
+                "-common-name=Our, \"own\" CA",
+                "-name-constraint",
+                "-additional-name-constraint=e");
+
+        X509Certificate authority = read("d-agent-ca.pem");
+        assertThat(authority.getSubjectX500Principal().getName())
+                .startsWith("CN=Our\\, \\\"own\\\" CA,");
+        assertThat(authority.getCriticalExtensionOIDs()).contains("2.5.29.30");
+        assertThat(authority.toString())
+                .containsSubsequence("Permitted", "DNSName: e", "DNSName: d", "DNSName: localhost");
+    }
+
     private X509Certificate read(String file) throws Exception {
         return (X509Certificate)
                 CertificateFactory.getInstance("X.509")

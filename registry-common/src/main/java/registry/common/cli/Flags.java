@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import registry.api.compat.GoBool;
 import registry.api.json.GoDuration;
@@ -270,6 +271,11 @@ public final class Flags {
     /** Returns the names of all defined flags, without the leading dash. */
     public Set<String> names() {
         return Collections.unmodifiableSet(known.keySet());
+    }
+
+    /** Returns the description of a defined flag. */
+    public String description(String name) {
+        return Objects.requireNonNull(known.get(name)).description();
     }
 
     /** Returns whether a flag is defined and is not a boolean flag. */

@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import registry.api.AclGrants;
 import registry.api.AclReplication;
 import registry.api.AclRole;
 import registry.api.AclToken;
@@ -141,6 +142,8 @@ public record AclEndpoint(
                     write("PUT", "/v1/acl/replication", AclEndpoint::acceptPrimary),
                     leaderQuery("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
                     leaderQuery("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
+                    leaderQuery("GET", "/v1/acl/templated-policy/name/", AclEndpoint::template),
+                    leaderQuery("POST", "/v1/acl/templated-policy/preview/", AclEndpoint::preview),
                     leaderQuery("GET", "/v1/acl/", AclEndpoint::unsupported),
                     leaderQuery("PUT", "/v1/acl/", AclEndpoint::unsupported),
                     leaderQuery("POST", "/v1/acl/", AclEndpoint::unsupported),
@@ -200,7 +203,8 @@ public record AclEndpoint(
 
     private static ServerRoute<AclEndpoint> leaderQuery(
             String method, String path, ServerRoute.Handler<AclEndpoint> handler) {
-        return ServerRoute.leaderQuery(method, path, onReadyLeader(handler));
+        return ServerRoute.leaderQuery(method, path, onReadyLeader(handler))
+                .with(RouteFlag.NAMESPACED);
     }
 
     /**
@@ -310,6 +314,19 @@ public record AclEndpoint(
         return ApiResponse.json(request, PolicyTemplates.all());
     }
 
+    ApiResponse template(State state, Authorizer caller, ServerRequest request) {
+        caller.require(READ);
+        return ApiResponse.json(request, PolicyTemplates.named(request.name()));
+    }
+
+    ApiResponse preview(State state, Authorizer caller, ServerRequest request) {
+        caller.require(READ);
+        var variables =
+                RequestBodyDecoder.readOptional(
+                        request.body(), body -> body.record(AclGrants.Variables.class));
+        return ApiResponse.json(request, PolicyTemplates.preview(request.name(), variables));
+    }
+
     ApiResponse unsupported(State state, Authorizer caller, ServerRequest request) {
         return LEGACY_PATHS.contains(request.name().split("/", 2)[0])
                 ? ApiResponse.text(410, "The legacy ACL API was removed in Consul 1.11")
@@ -373,6 +390,8 @@ public record AclEndpoint(
                 AclTables.TOKENS.name(),
                 (state, caller) ->
                         AclTables.tokens(state).stream()
+                                .filter(token ->
+                                        matchesService(token, request.first("servicename")))
                                 .map(token -> AclObjects.toResponseJson(state, token))
                                 .filter(token -> matchesFilters(token, request))
                                 .map(token -> caller.allows(WRITE) ? token : hideSecret(token))
@@ -384,9 +403,12 @@ public record AclEndpoint(
         return (authMethod.isEmpty()
                         || authMethod.equalsIgnoreCase(token.path("AuthMethod").asText()))
                 && listContains(token, "Policies", "ID", request.first("policy"))
-                && listContains(token, "Roles", "ID", request.first("role"))
-                && listContains(
-                        token, "ServiceIdentities", "ServiceName", request.first("servicename"));
+                && listContains(token, "Roles", "ID", request.first("role"));
+    }
+
+    private static boolean matchesService(AclToken token, String service) {
+        return service.isEmpty()
+                || PolicyTemplates.serviceNames(token.grants()).anyMatch(service::equalsIgnoreCase);
     }
 
     private static ObjectNode hideSecret(ObjectNode token) {

@@ -11,6 +11,7 @@ import registry.api.AclGrants;
 import registry.api.AclGrants.NodeIdentity;
 import registry.api.AclGrants.ServiceIdentity;
 import registry.api.AclGrants.TemplatedPolicy;
+import registry.api.AclPolicy;
 import registry.api.ApiException;
 import registry.rpc.acl.AccessLevel;
 import registry.rpc.acl.Resource;
@@ -52,20 +53,70 @@ public final class PolicyTemplates {
      *
      * @param schema the JSON schema of the template's variables, or empty if there are none
      */
-    public record Template(String templateName, String schema, String template) {}
+    public record Template(
+            String templateName, String schema, String template, String description) {}
 
     private PolicyTemplates() {}
 
     public static SortedMap<String, Template> all() {
         var all = new TreeMap<String, Template>();
-        FIXED_TEMPLATES
-                .keySet()
-                .forEach(name -> all.put(name, new Template(name, "", rules(name, ""))));
+        FIXED_TEMPLATES.keySet().forEach(name -> all.put(name, template(name, "", "")));
         String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}}}";
         for (String name : List.of(SERVICE, NODE)) {
-            all.put(name, new Template(name, schema, rules(name, "{{.Name}}")));
+            all.put(name, template(name, schema, "{{.Name}}"));
         }
         return all;
+    }
+
+    private static Template template(String name, String schema, String variable) {
+        String purpose =
+                switch (name) {
+                    case SERVICE -> "register a service and discover others";
+                    case NODE -> "register a node";
+                    case "builtin/dns" -> "answer DNS queries";
+                    case "builtin/nomad-server" -> "run a Nomad server";
+                    default -> "run a Nomad client";
+                };
+        return new Template(
+                name, schema, rules(name, variable), "Grants the permissions to " + purpose + ".");
+    }
+
+    /**
+     * Returns the template with the given name.
+     *
+     * @throws ApiException BAD_REQUEST if there is none
+     */
+    static Template named(String name) {
+        Template template = all().get(name);
+        if (template == null) {
+            throw ApiException.badRequest(
+                    "Invalid templated policy Name: %s, expected one of %s", name, all().keySet());
+        }
+        return template;
+    }
+
+    /** Returns the services for which the grants have an identity or the equivalent template. */
+    static Stream<String> serviceNames(AclGrants grants) {
+        return Stream.concat(
+                grants.serviceIdentities().stream().map(ServiceIdentity::serviceName),
+                grants.templatedPolicies().stream()
+                        .filter(policy -> policy.templateName().equals(SERVICE))
+                        .map(PolicyTemplates::name));
+    }
+
+    /**
+     * Returns the policy that a template generates.
+     *
+     * @throws ApiException BAD_REQUEST if the template or its variables are invalid
+     */
+    static AclPolicy preview(String name, AclGrants.Variables variables) {
+        var policy = new TemplatedPolicy(name, variables, List.of());
+        try {
+            check(new AclGrants(List.of(), List.of(), List.of(), List.of(policy)));
+        } catch (ApiException e) {
+            throw ApiException.badRequest(e.text());
+        }
+        return AclPolicy.of("", name, named(name).description(), rules(policy));
     }
 
     private static Rule wildcardRule(Resource resource, AccessLevel access) {

@@ -362,6 +362,31 @@ final class AclEndpointTest {
                 .hasMessageContaining("can only filter by one of");
     }
 
+    @Test
+    void serviceFilterIncludesTemplatedPolicies() {
+        for (String template : List.of("builtin/service", "builtin/node")) {
+            var policy =
+                    new AclGrants.TemplatedPolicy(
+                            template, new AclGrants.Variables("web"), List.of());
+            create(
+                    token(
+                            template,
+                            new AclGrants(List.of(), List.of(), List.of(), List.of(policy))));
+        }
+        assertThat(descriptions("servicename=web")).containsExactly("builtin/service");
+    }
+
+    @Test
+    void previewsTemplatedPolicy() {
+        String route = "POST /v1/acl/templated-policy/preview/";
+        assertThat(write(route, "builtin/node", Map.of("Name", "n7")).path("Rules").asText())
+                .contains("node \"n7\"");
+        assertThatThrownBy(() -> write(route, "builtin/node", Map.of("Name", "a\" {")))
+                .hasMessageContaining("invalid name");
+        assertThatThrownBy(() -> write(route, "builtin/x", Map.of()))
+                .hasMessageContaining("no such template");
+    }
+
     private List<String> descriptions(String... parameters) {
         String[] all =
                 Stream.concat(Stream.of("token=root"), Stream.of(parameters))

@@ -1,0 +1,165 @@
+package registry.cli.acl;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
+import registry.common.hcl.HclParser;
+
+/**
+ * The {@code registry acl templated-policy} subcommands, and the flags that attach templated
+ * policies to tokens and roles. The syntax is that of Consul 1.17.
+ */
+public final class TemplatedPolicies {
+    private TemplatedPolicies() {}
+
+    public static void list(Flags flags, Terminal terminal, AgentConnection agent) {
+        agent.show(
+                "Failed to retrieve the templated policies list",
+                "/v1/acl/templated-policies",
+                all ->
+                        all.propertyStream()
+                                .map(Map.Entry::getKey)
+                                .sorted()
+                                .forEach(terminal::println));
+    }
+
+    public static void read(Flags flags, Terminal terminal, AgentConnection agent) {
+        if (flags.get("name").isEmpty()) {
+            throw new CommandException("Must specify the -name parameter");
+        }
+        agent.show(
+                "Error reading templated policy",
+                UrlQuery.path("/v1/acl/templated-policy/name/", flags.get("name")),
+                template -> {
+                    String schema = template.path("Schema").asText();
+                    terminal.println("Name:            " + template.path("TemplateName").asText());
+                    terminal.println("Description:     " + template.path("Description").asText());
+                    terminal.println(
+                            "Input variables:"
+                                    + (schema.isEmpty() ? " None" : "\n\tName: String - Required"));
+                    if (flags.isOn("meta")) {
+                        terminal.println(
+                                (schema.isEmpty() ? "" : "Schema:\n" + schema + "\n\n")
+                                        + "Raw Template:\n"
+                                        + template.path("Template").asText());
+                    }
+                });
+    }
+
+    public static void preview(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
+        List<ObjectNode> policies = of(flags, "name", "file");
+        if (policies.size() != 1) {
+            throw new CommandException("Specify exactly one templated policy with -name or -file");
+        }
+        ObjectNode policy = policies.getFirst();
+        String path =
+                UrlQuery.path(
+                        "/v1/acl/templated-policy/preview/", policy.path("TemplateName").asText());
+        byte[] variables = Json.write(policy.withObjectProperty("TemplateVariables"));
+        String errorPrefix = "Failed to generate the templated policy preview";
+        AclKind.POLICY.show(
+                agent.call(errorPrefix, "POST", path, new UrlQuery(), variables), flags, terminal);
+    }
+
+    /** Returns the templated policies that the flags of a create or update command specify. */
+    static List<ObjectNode> of(Flags flags) throws IOException {
+        if (isGiven(flags, "append-") && isGiven(flags, "replace-")) {
+            throw new CommandException(
+                    "Cannot combine -append-templated-policy flags with -replace-templated-policy flags");
+        }
+        String prefix =
+                isGiven(flags, "append-")
+                        ? "append-"
+                        : isGiven(flags, "replace-") ? "replace-" : "";
+        return of(flags, prefix + "templated-policy", prefix + "templated-policy-file");
+    }
+
+    /** Returns whether an update discards the existing templated policies. */
+    static boolean replacesExisting(Flags flags) {
+        return isGiven(flags, "replace-");
+    }
+
+    private static boolean isGiven(Flags flags, String prefix) {
+        return flags.isGiven(prefix + "templated-policy")
+                || flags.isGiven(prefix + "templated-policy-file");
+    }
+
+    private static List<ObjectNode> of(Flags flags, String nameFlag, String fileFlag)
+            throws IOException {
+        String variable = "";
+        for (String text : flags.all("var")) {
+            String[] parts = text.split(":", -1);
+            if (parts.length != 2 || !parts[0].equalsIgnoreCase("name")) {
+                throw new CommandException(
+                        "Malformed -var argument: \"%s\", expected name:VALUE".formatted(text));
+            }
+            variable = parts[1];
+        }
+        var policies = new ArrayList<ObjectNode>();
+        for (String template : flags.all(nameFlag)) {
+            policies.add(policy(template, variable));
+        }
+        if (!flags.get(fileFlag).isEmpty()) {
+            policies.addAll(inFile(flags.get(fileFlag)));
+        }
+        return policies;
+    }
+
+    /** Reads blocks of the form {@code TemplatedPolicy "TEMPLATE" { Name = "NAME" }}. */
+    private static List<ObjectNode> inFile(String file) throws IOException {
+        String text = Files.readString(Path.of(file));
+        JsonNode root;
+        try {
+            root =
+                    text.stripLeading().startsWith("{")
+                            ? Json.tree(text.getBytes(StandardCharsets.UTF_8))
+                            : HclParser.parse(text);
+        } catch (HclParser.SyntaxException | UncheckedIOException e) {
+            throw new CommandException("Failed to parse %s: %s".formatted(file, e.getMessage()));
+        }
+        List<ObjectNode> policies =
+                oneOrMore(root.path("TemplatedPolicy"))
+                        .flatMap(JsonNode::propertyStream)
+                        .flatMap(block ->
+                                oneOrMore(block.getValue())
+                                        .map(each -> policy(block.getKey(), name(each))))
+                        .toList();
+        if (policies.isEmpty()) {
+            throw new CommandException(
+                    "%s contains no templated policy, expected TemplatedPolicy \"TEMPLATE\" { Name = \"NAME\" }"
+                            .formatted(file));
+        }
+        return policies;
+    }
+
+    private static Stream<JsonNode> oneOrMore(JsonNode value) {
+        return value.isArray() ? value.valueStream() : Stream.of(value);
+    }
+
+    private static String name(JsonNode variables) {
+        return variables.path(variables.has("name") ? "name" : "Name").asText();
+    }
+
+    private static ObjectNode policy(String template, String name) {
+        ObjectNode policy = Json.mapper().createObjectNode().put("TemplateName", template);
+        if (!name.isEmpty()) {
+            policy.putObject("TemplateVariables").put("Name", name);
+        }
+        return policy;
+    }
+}
