@@ -57,41 +57,8 @@ consul {
   }
 }
 C
-cat >"$DIR/job.hcl" <<'C'
-job "greeter" {
-  group "greeter" {
-    network {
-      port "http" {}
-    }
-    service {
-      name = "greeter"
-      port = "http"
-      check {
-        type     = "http"
-        path     = "/"
-        interval = "1s"
-        timeout  = "1s"
-      }
-    }
-    task "greeter" {
-      driver = "raw_exec"
-      consul {}
-      config {
-        command = "/usr/bin/python3"
-        args    = ["-m", "http.server", "--bind", "127.0.0.1", "--directory", "local", "${NOMAD_PORT_http}"]
-      }
-      template {
-        data        = "{{ key \"greeting\" }}"
-        destination = "local/index.html"
-      }
-      resources {
-        cpu    = 10
-        memory = 50
-      }
-    }
-  }
-}
-C
+# Run the job exactly as the guide shows it.
+sed -n '/^job "greeter" {$/,/^}$/p' "$(dirname "$0")/../../../docs/guides/nomad-workload-identity.md" >"$DIR/job.hcl"
 
 fail() {
     echo "$1"
