@@ -4583,8 +4583,8 @@ components:
           type: integer
           format: int64
           description: |-
-            Raft index at which the instance last became healthy, meaning that all of its checks and its node's checks
-            were passing. The value is 0 while any of these checks is not passing.
+            Raft index at which the instance last became healthy, meaning that none of its checks and its node's checks
+            was critical. The value is 0 while any of these checks is critical.
             Returned only with `passing-index`. Not in Consul.
     CatalogRegistration:
       type: object

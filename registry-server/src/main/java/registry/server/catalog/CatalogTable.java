@@ -162,7 +162,7 @@ public final class CatalogTable {
 
     /**
      * Returns the Raft index at which the instance last became healthy or was registered, whichever
-     * is later. Call this only for an entry whose checks are all passing now.
+     * is later. Call this only for an entry that has no critical check.
      */
     public static long passingIndex(StateView state, ServiceEntry entry) {
         String node = entry.node().node();

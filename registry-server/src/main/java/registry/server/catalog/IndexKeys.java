@@ -35,7 +35,7 @@ public final class IndexKeys {
 
     /**
      * Returns the key under which the index of an instance's latest recovery is stored. A recovery
-     * is recorded when a check that was not passing starts to pass, is removed, or moves to another
+     * is recorded when a critical check changes its status, is removed, or moves to another
      * instance.
      *
      * @param serviceId the instance's ID, or an empty string for the checks of the node itself

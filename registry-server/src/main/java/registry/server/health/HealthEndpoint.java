@@ -186,12 +186,14 @@ public final class HealthEndpoint {
      * A {@link ServiceEntry} as returned for {@code ?passing-index}.
      *
      * @param passingIndex the index at which the entry last became healthy, or 0 if any check is
-     *     not passing
+     *     critical
      */
     record IndexedEntry(
             Node node, NodeService service, List<HealthCheck> checks, long passingIndex) {
         static IndexedEntry of(State state, ServiceEntry entry) {
-            long index = passes(entry) ? CatalogTable.passingIndex(state, entry) : 0;
+            boolean isCritical =
+                    entry.checks().stream().anyMatch(c -> c.status().equals(HealthCheck.CRITICAL));
+            long index = isCritical ? 0 : CatalogTable.passingIndex(state, entry);
             return new IndexedEntry(entry.node(), entry.service(), entry.checks(), index);
         }
     }

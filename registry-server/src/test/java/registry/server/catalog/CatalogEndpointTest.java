@@ -212,7 +212,7 @@ class CatalogEndpointTest {
     }
 
     @Test
-    void passingIndexMovesOnlyWhenInstanceBecomesPassing() {
+    void passingIndexMovesOnlyWhenInstanceStopsBeingCritical() {
         test.register("{\"Node\":\"n\",\"Address\":\"a\",\"Service\":{\"Service\":\"db\"}}");
         long registered = test.consensus.index();
         putCheck("own", "DB", "passing", "first");
@@ -220,10 +220,13 @@ class CatalogEndpointTest {
         assertThat(passingIndex()).isEqualTo(registered);
 
         for (String serviceId : List.of("db", "")) {
-            putCheck("other", serviceId, "warning", "");
+            putCheck("other", serviceId, "critical", "");
             assertThat(passingIndex()).isZero();
+            putCheck("other", serviceId, "warning", "");
+            long recovered = test.consensus.index();
+            assertThat(passingIndex()).isEqualTo(recovered);
             putCheck("other", serviceId, "passing", "");
-            assertThat(passingIndex()).isEqualTo(test.consensus.index());
+            assertThat(passingIndex()).isEqualTo(recovered);
 
             // Removing a critical check also makes the instance passing. For example, a critical
             // check is removed when maintenance mode ends.
