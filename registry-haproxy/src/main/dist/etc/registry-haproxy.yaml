@@ -22,6 +22,7 @@ haproxy:
   # max_connections: 4096
   # timeout: {connect: 2s, client: 50s, server: 50s}
   # stats_page: http://lb1:8404/stats   # HAProxy's statistics page, linked from the web UI
+  # trusted_proxies: [10.0.0.0/8]   # proxies whose X-Forwarded-For and X-Forwarded-Proto headers are kept
   # template: haproxy/haproxy.tmpl   # generates haproxy.cfg from your own file; see docs/guides/haproxy-existing.md
   # files: [haproxy/haproxy.cfg, haproxy/conf.d]   # everything that HAProxy loads with -f, if it loads more than one file
   # Lines that are added verbatim to these sections. They override generated lines such as maxconn.
@@ -29,22 +30,21 @@ haproxy:
     - log /dev/log local0
     - user haproxy
     - group haproxy
-  defaults:
-    - log global
-    - option httplog
-    - option dontlognull
+  # defaults: ["timeout tunnel 1h"]
 
 # Shared frontends route requests to services by host and path. Changing a route does not reload HAProxy.
 # frontends:
 #   public:
 #     bind: ":80"
 #     tls: {certificate: /etc/haproxy/public.pem, client_ca: clients.pem}
+#     redirect_https: false       # true redirects to HTTPS; use it on a frontend without tls
 #     default: web-frontend       # receives requests that match no route; if unset, they get 404
-#     frontend: ["option forwardfor"]
+#     frontend: ["monitor-uri /alive"]
 
 # Creates a backend and a route for every service that has the tag, including services that are registered later.
 # publish:
 #   - {tag: public, frontend: public, host: "{name}.apps.example.org"}
+#   - {tag: api, frontend: public, path: "/api/{name}"}
 
 # Each key names an HAProxy backend. Use bind or route to send traffic to it; all other settings are optional.
 services:
@@ -66,7 +66,6 @@ services:
     # server_tls: {ca: "@system-ca", name: web.internal, verify: required}
     # mode: http                  # or tcp
     # balance: roundrobin         # or leastconn, random, source, ...
-    # servers: slots              # "dynamic" adds and deletes servers at runtime instead of preallocating them
     # slots: 8                    # number of preallocated servers; exceeding it causes one reload
     # health: passing             # "warning" also sends traffic to instances that have a warning check
     # weights: registration       # "equal" ignores the registered weights
@@ -77,5 +76,5 @@ services:
     # Without a path, HAProxy only checks that it can connect, and a frozen process passes that check.
     # check: {path: /health, expect: 200-399, interval: 500ms, fast_interval: 100ms, timeout: 2s, fall: 5, rise: 2}
     # server_options: maxconn 100
-    # frontend: ["option forwardfor"]
+    # frontend: ["monitor-uri /alive"]
     # backend: ["http-reuse safe"]

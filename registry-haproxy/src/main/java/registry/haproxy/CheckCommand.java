@@ -3,8 +3,10 @@ package registry.haproxy;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
 import registry.haproxy.catalog.CatalogWatches;
@@ -53,6 +55,13 @@ final class CheckCommand {
                                 "%s: warning: services.%s: with \"balance first\", each HAProxy may "
                                         + "choose a different instance; use \"single_writer: true\" instead%n",
                                 file, service.key()));
+        baseConfig.services().stream()
+                .filter(service -> isUnreachable(baseConfig, service))
+                .forEach(service ->
+                        System.err.printf(
+                                "%s: warning: services.%s: no frontend sends traffic to this service; "
+                                        + "set bind, add a route, or select it with use_backend%n",
+                                file, service.key()));
         if (config.haproxy().masterSocket() == null
                 && config.services().stream().anyMatch(ServiceConfig::singleWriter)) {
             System.err.printf(
@@ -71,10 +80,28 @@ final class CheckCommand {
             String message =
                     DurableFiles.explain(e)
                             .replaceFirst("services\\.\\S+:check-(\\d+)", "publish[$1]");
-            boolean isInvalidFilter = message.contains("boolean expression");
+            boolean isInvalidFilter = e instanceof CatalogWatches.InvalidFilterException;
             String warning = isInvalidFilter ? "" : "warning: ";
             System.err.println(file + ": " + warning + message);
             return isInvalidFilter ? HaproxyMain.EXIT_USAGE : 0;
         }
+    }
+
+    /** Returns whether no generated or user-written line can select the service's backend. */
+    private static boolean isUnreachable(ControllerConfig config, ServiceConfig service) {
+        Stream<String> userLines =
+                Stream.concat(
+                        config.frontends().stream().flatMap(each -> each.frontend().stream()),
+                        config.services().stream().flatMap(each -> each.frontend().stream()));
+        return service.bind().isEmpty()
+                && service.routes().isEmpty()
+                && config.haproxy().template() == null
+                && config.haproxy().files().equals(List.of(config.haproxy().config()))
+                && config.services().stream()
+                        .noneMatch(other -> service.key().equals(other.standby()))
+                && config.frontends().stream()
+                        .noneMatch(each -> service.key().equals(each.defaultService()))
+                && userLines.noneMatch(line ->
+                        line.contains("_backend " + service.key()) || line.contains("_backend %"));
     }
 }

@@ -10,27 +10,24 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.systemd.SystemdNotifier;
+import registry.common.task.Clock;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.reconcile.HaproxyProbe;
 import registry.haproxy.reconcile.PublishedServices;
 import registry.haproxy.reconcile.Reconciler;
-import registry.haproxy.reconcile.Reloader;
-import registry.haproxy.reconcile.RemovedServices;
 import registry.haproxy.reconcile.ReportPublisher;
 import registry.haproxy.reconcile.StatusBoard;
 import registry.haproxy.reconcile.StatusServer;
 import registry.haproxy.runtime.HaproxyProcess;
-import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.WorkerApi;
 
@@ -40,14 +37,13 @@ import registry.haproxy.runtime.WorkerApi;
  */
 final class HaproxyController implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HaproxyController.class);
-    private static final Duration RESTART_DELAY = Duration.ofSeconds(1);
 
     private final ControllerConfig startupConfig;
     private final FileChannel lockFile;
     private final Reconciler reconciler;
     private final CatalogWatches catalogWatches;
     private final PublishedServices published;
-    private final RemovedServices removed;
+
     private final @Nullable HaproxyProcess process;
     private final @Nullable StatusServer statusServer;
     private final SystemdNotifier notifier =
@@ -56,15 +52,11 @@ final class HaproxyController implements AutoCloseable {
     private final ReportPublisher publisher;
     private volatile boolean failed;
 
-    /**
-     * The background threads in the order in which they are stopped. The reconciler's thread is
-     * last.
-     */
-    private final List<Thread> threads = new ArrayList<>();
+    private final CountDownLatch crashed = new CountDownLatch(1);
+    private final Thread publishWatch;
 
     /**
-     * Creates the components and starts watching services. Call {@link #start} to start
-     * reconciling.
+     * Creates the components. Call {@link #start} to start them.
      *
      * @param supervise whether the controller starts and stops HAProxy
      * @param haproxyOutput the destination for the output of a supervised HAProxy
@@ -88,22 +80,29 @@ final class HaproxyController implements AutoCloseable {
         statusServer = listen == null ? null : new StatusServer(listen, board);
         DesiredState desired = DesiredState.of(config);
         RuntimeApi worker = WorkerApi.of(haproxy.socket(), masterSocket);
-        var reloader = new Reloader(haproxy, MasterCli.of(masterSocket));
-        reconciler = new Reconciler(config, desired, worker, reloader, process, board, notifier);
-        catalogWatches = new CatalogWatches(desired, reconciler::wake);
-        publisher = new ReportPublisher(dataDir, catalogWatches::clients, board::latest);
-        board.onChange(publisher::onReportChanged);
-        removed =
-                new RemovedServices(config, desired, MasterCli.of(masterSocket), this::applyConfig);
+        var probe = new HaproxyProbe(haproxy, worker, masterSocket, process);
+        catalogWatches = new CatalogWatches(desired, _ -> wakeReconciler());
+        reconciler =
+                new Reconciler(
+                        config,
+                        desired,
+                        catalogWatches::watch,
+                        probe,
+                        board,
+                        Clock.SYSTEM,
+                        this::onPass,
+                        this::onCrash);
+        publisher =
+                new ReportPublisher(dataDir, catalogWatches::clients, board::latest, Clock.SYSTEM);
         published =
                 new PublishedServices(
-                        config, desired, catalogWatches::clients, removed::updateConfig);
+                        config, desired, catalogWatches::clients, reconciler::updateConfig);
         published.updateConfig(config);
+        publishWatch = Thread.ofVirtual().name("published-services").unstarted(published);
     }
 
-    private void applyConfig(ControllerConfig config) {
-        reconciler.updateConfig(config);
-        catalogWatches.watch(config);
+    private void wakeReconciler() {
+        reconciler.wake();
     }
 
     private static @Nullable Path masterSocket(ControllerConfig config, boolean supervise) {
@@ -133,30 +132,27 @@ final class HaproxyController implements AutoCloseable {
     }
 
     void start() {
-        threads.add(Thread.ofVirtual().name("published-services").start(published));
-        threads.add(Thread.ofVirtual().name("removed-services").start(removed));
-        threads.add(Thread.ofVirtual().name("report-publisher").start(publisher));
-        threads.add(Thread.ofPlatform().name("reconciler").start(this::runReconciler));
+        reconciler.start();
+        publishWatch.start();
+        publisher.start();
+    }
+
+    private void onPass() {
+        failed = crashed.getCount() == 0;
+        notifier.alive();
     }
 
     /**
-     * Runs the reconciler and handles unexpected errors, such as running out of memory. If HAProxy
-     * runs independently, such an error stops the controller, and HAProxy keeps running. If the
-     * controller supervises HAProxy, the reconciler is restarted instead, because stopping the
-     * controller would also stop HAProxy.
+     * Handles an unexpected error, such as running out of memory. If HAProxy runs independently,
+     * the controller stops. If it supervises HAProxy, it keeps trying instead, because stopping
+     * would also stop HAProxy.
      */
-    private void runReconciler() {
-        do {
-            try {
-                reconciler.run();
-                return;
-            } catch (RuntimeException | Error e) {
-                failed = true;
-                LOG.error("reconciler failed", e);
-                LockSupport.parkNanos(RESTART_DELAY.toNanos());
-                failed = process == null;
-            }
-        } while (!failed);
+    private void onCrash(Throwable error) {
+        failed = true;
+        LOG.error("reconciler failed", error);
+        if (process == null) {
+            crashed.countDown();
+        }
     }
 
     boolean hasFailed() {
@@ -185,17 +181,9 @@ final class HaproxyController implements AutoCloseable {
         return board.latest();
     }
 
+    /** Blocks until the controller has failed and must exit. */
     void join() throws InterruptedException {
-        threads.getLast().join();
-    }
-
-    private static void stopThread(Thread thread) {
-        thread.interrupt();
-        try {
-            thread.join(Duration.ofSeconds(5));
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        crashed.await();
     }
 
     @Override
@@ -209,12 +197,9 @@ final class HaproxyController implements AutoCloseable {
     /** Stops the controller but leaves a supervised HAProxy running. */
     void detach() throws IOException {
         notifier.stopping();
-        threads.forEach(HaproxyController::stopThread);
-        try {
-            reconciler.finishWrites();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        publishWatch.interrupt();
+        publisher.close();
+        reconciler.close();
         publisher.withdraw(!failed);
         if (statusServer != null) {
             statusServer.close();

@@ -6,9 +6,9 @@ import java.nio.file.Path;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
 import registry.haproxy.config.ControllerConfig;
-import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.reconcile.StatusBoard;
 import registry.haproxy.runtime.RuntimeApi;
+import registry.haproxy.runtime.Worker;
 import registry.haproxy.runtime.WorkerApi;
 
 /**
@@ -37,7 +37,7 @@ final class StatusCommand {
         Path socket = config.haproxy().socket();
         try (RuntimeApi.Session session =
                 WorkerApi.of(socket, config.haproxy().masterSocket()).connect()) {
-            printLine("haproxy: running config_version=%s", Reconciler.readLoadedVersion(session));
+            printLine("haproxy: running config_version=%s", Worker.readVersion(session));
         } catch (IOException e) {
             printLine("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));
             ok = false;
@@ -90,6 +90,8 @@ final class StatusCommand {
         if (row.hasNonNull("error")) {
             printLine("  query error: %s", text(row, "error"));
         }
+        row.path("unresolvedHosts")
+                .forEach(host -> printLine("  failed to resolve host name: %s", host.asText()));
         // Report a failure if every instance was skipped. In that case, the service has registered
         // instances, but HAProxy has no server for it.
         boolean ok = row.path("instances").asInt() > 0 || row.path("skipped").asInt() == 0;

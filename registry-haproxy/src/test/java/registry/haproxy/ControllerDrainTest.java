@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
-import java.lang.module.ModuleDescriptor.Version;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -15,8 +14,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.MasterCli;
 
 /**
@@ -69,7 +66,7 @@ final class ControllerDrainTest extends ControllerFixture {
         try (var slow = new BackendServer("slow")) {
             registry.put("web", "w1", "127.0.0.1", slow.port());
             start(web("on_empty: drop"));
-            awaitServing(slow.port());
+            awaitUp(slow.port());
             CompletableFuture<String> response = sendSlowRequest();
             await().atMost(15, SECONDS).until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
@@ -86,7 +83,7 @@ final class ControllerDrainTest extends ControllerFixture {
         try (var slow = new BackendServer("slow")) {
             registry.put("web", "w1", "127.0.0.1", slow.port());
             start(web("on_empty: drop\ndrain: 2s\nbackend: [\"retries 0\"]"));
-            awaitServing(slow.port());
+            awaitUp(slow.port());
             CompletableFuture<String> response = sendSlowRequest();
             await().atMost(15, SECONDS).until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
@@ -107,65 +104,6 @@ final class ControllerDrainTest extends ControllerFixture {
         await().atMost(15, SECONDS)
                 .untilAsserted(() -> assertThat(file()).contains(":20003 id", ":20004 id"));
         await().untilAsserted(() -> assertThat(status()).contains("\"reloads\": 0"));
-    }
-
-    @Test
-    void addsAndRemovesDynamicServersWithoutReload() throws Exception {
-        try (var one = new BackendServer("one");
-                var two = new BackendServer("two")) {
-            start(web("servers: dynamic"));
-            await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
-            registry.put("web", "w1", "127.0.0.1", one.port());
-            awaitServing(one.port());
-            List<Integer> ports = new ArrayList<>(List.of(one.port(), two.port()));
-            registry.put("web", "w2", "127.0.0.1", two.port());
-            for (int i = 0; i < 20; i++) {
-                registry.put("web", "m" + i, "127.0.0.1", 20000 + i);
-                ports.add(20000 + i);
-            }
-            awaitServing(ports.toArray(Integer[]::new));
-            for (int i = 0; i < 20; i++) {
-                registry.remove("web", "m" + i);
-            }
-            awaitServing(one.port(), two.port());
-            try (var load = new LoadClient(frontend, 100)) {
-                await().atMost(10, SECONDS)
-                        .until(() ->
-                                load.responsesFrom("one") > 10 && load.responsesFrom("two") > 10);
-                load.close();
-                assertThat(load.failures()).isEmpty();
-            }
-            registry.remove("web", "w1");
-            awaitServing(two.port());
-            boolean canDelete =
-                    HaproxyVersion.ofBinary(RealHaproxy.binary())
-                            .filter(version -> version.compareTo(Version.parse("3.0.6")) >= 0)
-                            .isPresent();
-            await().atMost(15, SECONDS)
-                    .untilAsserted(() -> assertThat(servers()).hasSize(canDelete ? 1 : 22));
-            assertThat(status()).contains("\"reloads\": 0");
-            await().atMost(15, SECONDS)
-                    .untilAsserted(() ->
-                            assertThat(file())
-                                    .contains("server n1:w2 127.0.0.1:" + two.port() + " id ")
-                                    .doesNotContain(Endpoint.UNUSED.toString()));
-            // Dynamic servers must survive a reload that happens for another reason.
-            controller.updateConfig(
-                    config(
-                            web(
-                                    "servers: dynamic\nbackend: [\"http-response set-header X-Other 1\"]")));
-            await().atMost(10, SECONDS).until(() -> status().contains("\"reloads\": 1"));
-            assertThat(serving("web")).containsExactly(two.port());
-            assertThat(servers()).singleElement().asString().contains(" n1:w2 ");
-        }
-    }
-
-    private List<String> servers() {
-        return RealHaproxy.send(directory.resolve("ha.sock"), "show servers state web")
-                .orElse("")
-                .lines()
-                .filter(line -> line.matches("\\d+ web \\d+ (?!present-worker).*"))
-                .toList();
     }
 
     /**

@@ -40,7 +40,7 @@ final class ControllerFaultTest extends ControllerFixture {
                 registry.put("web", "w" + backend.port(), "127.0.0.1", backend.port());
             }
             start(web(""));
-            awaitServing(one.port(), two.port(), three.port());
+            awaitUp(one.port(), two.port(), three.port());
             int before;
             try (var load = new LoadClient(frontend, 200)) {
                 await().atMost(10, SECONDS).until(() -> load.responsesFrom("two") > 50);
@@ -205,6 +205,7 @@ final class ControllerFaultTest extends ControllerFixture {
             RealHaproxy.kill(before.pid());
             await().atMost(10, SECONDS).until(() -> masterPid() > 0 && masterPid() != before.pid());
             await().atMost(10, SECONDS).until(() -> RealHaproxy.isListening(frontend));
+            awaitUp(one.port(), two.port());
             try (var load = new LoadClient(frontend, 100)) {
                 await().atMost(10, SECONDS)
                         .until(() ->
@@ -300,6 +301,14 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001, 20002);
         controller.updateConfig(config(web("")));
         await().atMost(10, SECONDS).until(() -> status().contains("\"problem\": null"));
+    }
+
+    @Test
+    void reportsMasterSocketThatIsMissing() throws Exception {
+        start(web(""));
+        await().atMost(30, SECONDS).until(() -> status().contains("\"inSync\": true"));
+        Files.delete(directory.resolve("master.sock"));
+        await().atMost(15, SECONDS).until(() -> status().contains("master is not responding"));
     }
 
     @Test
@@ -478,6 +487,7 @@ final class ControllerFaultTest extends ControllerFixture {
                         null,
                         null,
                         haproxy.timeout(),
+                        null,
                         null,
                         null,
                         null),

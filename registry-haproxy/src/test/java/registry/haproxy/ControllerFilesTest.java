@@ -48,7 +48,7 @@ final class ControllerFilesTest extends ControllerFixture {
                                     "  entrance:\n",
                                     "  entrance:\n    frontend: use_backend acme if { path_beg /.well-known/ }\n");
             start(ConfigReader.parse(directory.resolve("in.yaml"), text));
-            awaitServing(one.port());
+            awaitUp(one.port());
             await().atMost(10, SECONDS).until(() -> httpGet(frontend, "a", "/x").endsWith("one"));
             assertThat(httpGet(sharedFrontend, "b", "/")).endsWith("one");
             assertThat(httpGet(frontend, "a", "/.well-known/1")).endsWith("challenge");

@@ -30,11 +30,11 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
-import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.UnixRuntimeApi;
+import registry.haproxy.runtime.Worker;
 
 /** A base class for tests that run the controller with a real HAProxy and a stub registry. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -133,7 +133,7 @@ abstract class ControllerFixture {
             for (Slot slot :
                     Slot.parse(session.send("show servers state"))
                             .getOrDefault(backend, List.of())) {
-                if (slot.isInService()) {
+                if (slot.isInService() && !slot.isReserve()) {
                     ports.add(slot.endpoint().port());
                 }
             }
@@ -147,6 +147,14 @@ abstract class ControllerFixture {
         await().atMost(15, SECONDS)
                 .pollInterval(Duration.ofMillis(10))
                 .untilAsserted(() -> assertThat(serving("web")).containsExactlyInAnyOrder(ports));
+    }
+
+    /** Waits until exactly these servers are in service, and all have passed their check. */
+    void awaitUp(Integer... ports) {
+        awaitServing(ports);
+        for (int port : ports) {
+            awaitServer(port, Slot::isUp);
+        }
     }
 
     /** Returns the server with the given port in the backend {@code web}. */
@@ -206,6 +214,10 @@ abstract class ControllerFixture {
     static String request(Socket client, String path, String headers) throws IOException {
         String request = "GET " + path + " HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n";
         client.getOutputStream().write(request.getBytes(US_ASCII));
+        return readResponse(client);
+    }
+
+    static String readResponse(Socket client) throws IOException {
         var responseHeaders = new StringBuilder();
         while (responseHeaders.indexOf("\r\n\r\n") < 0) {
             int next = client.getInputStream().read();
@@ -232,7 +244,7 @@ abstract class ControllerFixture {
     long loadedVersion() {
         try (RuntimeApi.Session session =
                 new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
-            return Reconciler.readLoadedVersion(session);
+            return Worker.readVersion(session);
         } catch (IOException e) {
             return -1;
         }

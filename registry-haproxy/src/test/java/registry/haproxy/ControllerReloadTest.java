@@ -10,11 +10,9 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
-import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
 /**
@@ -29,8 +27,8 @@ final class ControllerReloadTest extends ControllerFixture {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
-            start(web("frontend: [option forwardfor]"));
-            awaitServing(one.port());
+            start(web(""));
+            awaitSavedState(one.port(), Slot::isUp);
             List<Socket> clients = new ArrayList<>();
             for (int number = 0; number < 10; number++) {
                 clients.add(new Socket(InetAddress.getLoopbackAddress(), frontend));
@@ -38,7 +36,7 @@ final class ControllerReloadTest extends ControllerFixture {
             }
             reload();
             registry.put("web", "w1", "127.0.0.1", two.port());
-            awaitServing(two.port());
+            awaitUp(two.port());
             // The instance on the old port still responds but is no longer registered, so the idle
             // clients must reach the instance on the new port.
             for (Socket client : clients) {
@@ -50,7 +48,7 @@ final class ControllerReloadTest extends ControllerFixture {
 
     /**
      * After a reload, each client must still reach the server that its cookie names. The rules of
-     * the {@code listen} section must be applied only once to a forwarded request.
+     * the {@code listen} section must be applied once.
      */
     @Test
     void keepsCookiePersistenceAcrossReload() throws Exception {
@@ -106,29 +104,29 @@ final class ControllerReloadTest extends ControllerFixture {
         }
     }
 
+    /**
+     * This is the hardest case for a stick table: it has no peers section, and a reload is needed
+     * shortly after HAProxy has started.
+     */
     @Test
-    void abortsRequestToFrozenServerInOldWorker() throws Exception {
-        try (var frozen = new BackendServer("frozen");
-                var one = new BackendServer("one")) {
-            registry.put("web", "w1", "127.0.0.1", frozen.port());
-            start(web("").replace("/health", "/health, timeout: 1s, fall: 1"));
-            awaitServing(frozen.port());
-            CompletableFuture<String> response = sendSlowRequestTo(frozen);
-            frozen.stallChecks();
-            // The second instance must respond to the retried request immediately.
-            one.release();
-            registry.put("web", "w2", "127.0.0.1", one.port());
-            awaitSavedState(one.port(), Slot::isUp);
-            reload();
-            awaitServer(frozen.port(), Slot::hasTimedOut);
-            registry.putWithCheck("web", "w1", frozen.port(), "c", "critical");
-            // HAProxy 3 does not retry an aborted request.
-            boolean retries =
-                    HaproxyVersion.ofBinary(RealHaproxy.binary())
-                            .orElseThrow()
-                            .toString()
-                            .startsWith("2.");
-            assertThat(response.get(15, SECONDS)).endsWith(retries ? "one" : "");
+    void stickTableEntriesSurviveAReload() throws Exception {
+        String service =
+                web("backend: [stick-table type string size 1k expire 1h, stick on req.hdr(user)]");
+        try (var one = new BackendServer("one")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            start(service);
+            awaitUp(one.port());
+            try (Socket client = connect()) {
+                assertThat(request(client, "/", "User: alice\r\n")).endsWith("one");
+            }
+            controller.updateConfig(config(service + "  slots: 16"));
+            await().atMost(30, SECONDS).until(() -> status().contains("\"reloads\": 1"));
+            await().atMost(30, SECONDS)
+                    .until(
+                            () ->
+                                    RealHaproxy.send(directory.resolve("ha.sock"), "show table web")
+                                            .orElse(""),
+                            table -> table.contains("key=alice"));
         }
     }
 

@@ -151,18 +151,14 @@ final class HaproxyControllerTest extends ControllerFixture {
                   - {tag: public, frontend: entrance, host: "{name}.example.org", balance: leastconn}
                 """;
         // A user-written section already has the backend name that the service "taken" would get.
-        String text =
-                text(web(""))
-                                .replace(
-                                        "  socket:",
-                                        "  defaults: ['backend entrance:taken']\n  socket:")
-                        + rule;
+        Files.writeString(directory.resolve("t"), "defaults\n@defaults\nbackend entrance:taken\n");
+        String text = text(web("")).replace("  socket:", "  template: t\n  socket:") + rule;
         ControllerConfig config = ConfigReader.parse(directory.resolve("input.yaml"), text);
         try (var web = new BackendServer("web");
                 var shop = new BackendServer("shop")) {
             registry.put("web", "w", "127.0.0.1", web.port());
             start(config);
-            awaitServing(web.port());
+            awaitUp(web.port());
             try (var load = new LoadClient(frontend, 100)) {
                 for (String name : List.of("taken", "shop", "x y\nlisten evil", "a.b", "%[src]")) {
                     registry.put("shop", "s", "127.0.0.1", shop.port());
@@ -218,7 +214,6 @@ final class HaproxyControllerTest extends ControllerFixture {
                       tls: {certificate: both.pem}
                     web:
                       bind: 127.0.0.1:%d
-                      servers: dynamic
                       server_tls: {ca: ca.pem, name: %s}
                     """;
             start(services.formatted(inner, frontend, "localhost"));

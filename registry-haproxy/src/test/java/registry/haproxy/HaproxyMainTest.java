@@ -61,7 +61,9 @@ class HaproxyMainTest {
         assertThat(HaproxyMain.execute()).isEqualTo(2);
         assertThat(HaproxyMain.execute("--help")).isZero();
         assertThat(HaproxyMain.execute("run", "-config", "/nowhere")).isEqualTo(2);
-        writeConfig("  bad: {}");
+        writeConfig("  unused: {}");
+        assertThat(execute("check")).isZero();
+        writeConfig("  bad: {bind: 1}");
         assertThat(execute("run")).isEqualTo(2);
         writeConfig("  bad: {bind: ':1', backend: [no such keyword]}");
         assertThat(execute("check")).isEqualTo(2);
@@ -207,10 +209,10 @@ class HaproxyMainTest {
             await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(frontend));
             signal(controller, "USR1");
             await().atMost(10, SECONDS).until(() -> Files.readString(log).contains("report: {"));
-            writeConfig("  bad: {}");
+            writeConfig("  bad: {bind: 1}");
             signal(controller, "HUP");
             await().atMost(10, SECONDS)
-                    .until(() -> Files.readString(log).contains("services.bad.bind: missing"));
+                    .until(() -> Files.readString(log).contains("services.bad.bind: expected"));
             writeConfig("  other: {bind: '127.0.0.1:" + other + "'}");
             signal(controller, "HUP");
             await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(other));
@@ -244,17 +246,18 @@ class HaproxyMainTest {
         try {
             awaitOnlyServer("db", "127.0.0.5:20005");
 
-            Files.writeString(hosts, "::1 db.example\n127.0.0.6 db.example\n");
+            Files.writeString(hosts, "127.0.0.6 db.example\n");
             awaitOnlyServer("db", "127.0.0.6:20005");
 
             Files.writeString(hosts, "");
             await().atMost(30, SECONDS)
-                    .until(() -> Files.readString(log).contains("last_address=127.0.0.6"));
-            // The controller saves the address in its next full pass, and not when it stops.
-            Path cache = directory.resolve("data/last-good.json");
+                    .until(() -> Files.readString(log).contains("last_addresses=[127.0.0.6]"));
             await().atMost(30, SECONDS)
-                    .ignoreExceptions()
-                    .until(() -> Files.readString(cache).contains("127.0.0.6"));
+                    .until(() ->
+                            StatusBoard.read(directory.resolve("data"))
+                                    .at("/services/1/unresolvedHosts/0")
+                                    .asText()
+                                    .equals("db.example"));
             process.destroy();
             assertThat(process.waitFor(20, SECONDS)).isTrue();
 
@@ -276,7 +279,7 @@ class HaproxyMainTest {
                 .ignoreExceptions()
                 .untilAsserted(() ->
                         assertThat(Slot.parse(servers(backend)).get(backend))
-                                .filteredOn(Slot::isInService)
+                                .filteredOn(slot -> slot.isInService() && slot.weight() > 0)
                                 .extracting(slot -> slot.endpoint().toString())
                                 .containsExactly(endpoint));
     }

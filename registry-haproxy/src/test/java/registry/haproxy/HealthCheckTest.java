@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
@@ -15,7 +16,7 @@ import registry.haproxy.runtime.Slot;
 
 /**
  * Tests how HAProxy's health checks decide which instances receive traffic, and how server state is
- * preserved across reloads and restarts.
+ * preserved across reloads.
  */
 @Tag("verify")
 final class HealthCheckTest extends ControllerFixture {
@@ -57,23 +58,21 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     @Test
-    void cutsRequestOnlyWhenCheckTimesOutAndInstanceIsCritical() throws Exception {
+    void requestToSlowInstanceFinishesAlthoughAllItsChecksFail() throws Exception {
         try (var busy = new BackendServer("busy")) {
             registry.put("web", "w1", "127.0.0.1", busy.port());
             start(
-                    configWith(
-                            "timeout: {connect: 900ms}",
-                            web("drain: 10m")
-                                    .replace("/health", "/health, timeout: 300ms, fall: 2")));
-            awaitServer(busy.port(), slot -> slot.isUp());
+                    web("drain: 10m\non_empty: drop")
+                            .replace("/health", "/health, timeout: 300ms, fall: 2"));
+            awaitUp(busy.port());
             CompletableFuture<String> response = sendSlowRequestTo(busy);
             busy.stallChecks();
-            awaitServer(busy.port(), slot -> slot.hasTimedOut() && slot.sinceChange() >= 2);
-            registry.putWithCheck("web", "w1", busy.port(), "c", "warning");
-            awaitServer(busy.port(), slot -> slot.sinceChange() >= 3);
-            assertThat(response).isNotDone();
+            awaitServer(busy.port(), slot -> !slot.isUp());
             registry.putWithCheck("web", "w1", busy.port(), "c", "critical");
-            assertThat(response.get(15, SECONDS)).doesNotStartWith("HTTP/1.1 200");
+            awaitServer(busy.port(), slot -> !slot.isInService() && slot.sinceChange() >= 3);
+            busy.release();
+            assertThat(response.get(15, SECONDS)).endsWith("busy");
+            assertThat(busy.requests()).isEqualTo(1);
         }
     }
 
@@ -82,7 +81,7 @@ final class HealthCheckTest extends ControllerFixture {
      * through the runtime API.
      */
     @ParameterizedTest
-    @ValueSource(strings = {"mode: tcp", "servers: dynamic", "mode: tcp, slots: 1"})
+    @ValueSource(strings = {"mode: tcp", "mode: http", "mode: tcp, slots: 1"})
     void newInstanceGetsNoTrafficUntilItsCheckPasses(String settings) throws Exception {
         try (var primary = new BackendServer("primary");
                 var replica = new BackendServer("replica")) {
@@ -100,19 +99,21 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     @Test
-    void instanceThatReturnsFromMaintenanceWaitsForItsCheck() throws Exception {
-        try (var primary = new BackendServer("primary");
-                var other = new BackendServer("other")) {
+    void canceledMaintenanceKeepsConnections() throws Exception {
+        try (var primary = new BackendServer("primary")) {
             registry.put("web", "w1", "127.0.0.1", primary.port());
-            registry.put("web", "w2", "127.0.0.1", other.port());
-            start(service("mode: tcp"));
-            awaitServer(primary.port(), slot -> slot.isUp());
-            registry.putWithCheck("web", "w2", other.port(), "_node_maintenance", "critical");
-            awaitServer(other.port(), slot -> slot.isDraining() && slot.isUp());
-            other.stallChecks();
-            registry.put("web", "w2", "127.0.0.1", other.port());
-            awaitServer(other.port(), slot -> !slot.isDraining());
-            assertOnlyServedBy("primary");
+            start(
+                    service(
+                            "mode: tcp, drain: 10m, server_options: on-marked-down shutdown-sessions"));
+            awaitUp(primary.port());
+            try (Socket client = connect()) {
+                assertThat(request(client, "/", "")).endsWith("primary");
+                registry.putWithCheck("web", "w1", primary.port(), "_node_maintenance", "critical");
+                awaitServer(primary.port(), Slot::isDraining);
+                registry.put("web", "w1", "127.0.0.1", primary.port());
+                awaitServer(primary.port(), slot -> !slot.isDraining());
+                assertThat(request(client, "/", "")).endsWith("primary");
+            }
         }
     }
 
@@ -136,7 +137,7 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     @Test
-    void checkStateSurvivesOperatorReloadAndRestart() throws Exception {
+    void checkStateSurvivesOperatorReloadButNotRestart() throws Exception {
         try (var primary = new BackendServer("primary");
                 var replica = new BackendServer("replica")) {
             replica.failChecks();
@@ -154,7 +155,10 @@ final class HealthCheckTest extends ControllerFixture {
 
             controller.close();
             start(service("mode: tcp"));
-            await().atMost(15, SECONDS).until(() -> loadedVersion() > 0);
+            awaitServing(primary.port(), replica.port());
+            assertThat(server(primary.port()).isUp()).isFalse();
+            primary.release();
+            awaitServer(primary.port(), Slot::isUp);
             assertOnlyServedBy("primary");
         }
     }
@@ -171,7 +175,7 @@ final class HealthCheckTest extends ControllerFixture {
             registry.put("web", "w1", "127.0.0.1", primary.port());
             registry.put("web", "w2", "127.0.0.1", replica.port());
             start(configWith("global: [zero-warning]", service("mode: tcp")));
-            awaitSavedState(primary.port(), slot -> slot.isInService());
+            awaitSavedState(primary.port(), Slot::isInService);
             awaitSavedState(replica.port(), slot -> slot.hasFailedCheck());
             replica.stallChecks();
             reload();

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -29,15 +30,36 @@ record Recipe(String title, String yaml, String template) {
             Pattern.compile("(?ms)^```(\\w+)[^\\n]*\\n(.*?)^```|^#+ ([^\\n]+)");
     private static final Pattern BIND_PORT = Pattern.compile("([\\d.]*|\\[::1]):(\\d+)\\b");
 
-    /** Returns every YAML block of the HAProxy guides. */
+    /** The guides whose examples need special clients. {@link GuidesTest} runs them. */
+    private static final Set<String> SPECIAL_GUIDES =
+            Set.of("haproxy-lets-encrypt.md", "haproxy-sni-passthrough.md");
+
+    /** Returns every YAML block of the other HAProxy guides. */
     static List<Recipe> all() throws IOException {
         List<Recipe> recipes = new ArrayList<>();
         try (var guides = Files.newDirectoryStream(GUIDES, HAPROXY_GUIDES)) {
             for (Path guide : guides) {
-                recipes.addAll(read(guide));
+                if (!SPECIAL_GUIDES.contains(guide.getFileName().toString())) {
+                    recipes.addAll(read(guide));
+                }
             }
         }
         return recipes;
+    }
+
+    /** Returns the YAML blocks of one guide. */
+    static List<Recipe> of(String guide) throws IOException {
+        return read(GUIDES.resolve(guide));
+    }
+
+    /** Returns the code block of a guide that starts with the given text. */
+    static String command(String guide, String start) throws IOException {
+        return BLOCK.matcher(Files.readString(GUIDES.resolve(guide)))
+                .results()
+                .map(block -> block.group(2))
+                .filter(text -> text != null && text.startsWith(start))
+                .findFirst()
+                .orElseThrow();
     }
 
     private static List<Recipe> read(Path guide) throws IOException {
@@ -93,7 +115,7 @@ record Recipe(String title, String yaml, String template) {
                         // Remove the separate health check port, because the test backends serve
                         // health checks on their service port.
                         .replace("port 8008 ", "");
-        return Pattern.compile("\\bbind\\b.*")
+        return Pattern.compile("\\b(bind|server local)\\b.*")
                 .matcher(local)
                 .replaceAll(line -> Matcher.quoteReplacement(withFreePorts(line.group(), ports)));
     }

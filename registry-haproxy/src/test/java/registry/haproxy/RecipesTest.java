@@ -108,7 +108,12 @@ final class RecipesTest {
                 await().atMost(120, SECONDS)
                         .untilAsserted(() -> assertAllInstancesUp(controller, config));
                 var master = new UnixRuntimeApi(config.haproxy().masterSocket(), SOCKET_TIMEOUT);
-                sendTraffic(targets(config), new MasterCli(master::sendOnce));
+                // Without forwarding, a reload can close a connection just as a client reuses it.
+                String file = Files.readString(config.haproxy().config());
+                boolean forwards =
+                        file.split("\n(frontend|listen) ").length
+                                == file.split("idle-close-on-response").length;
+                sendTraffic(targets(config), new MasterCli(master::sendOnce), forwards);
             }
         } finally {
             for (BackendServer backend : backends) {
@@ -124,7 +129,10 @@ final class RecipesTest {
                 .isTrue();
         assertThat(controller.report().path("services"))
                 .hasSize(config.services().size() + config.publish().size())
-                .allMatch(row -> row.path("up").asInt() > 0 && row.path("down").asInt() == 0);
+                .allMatch(row -> row.path("up").asInt() > 0)
+                // The name localhost can also have an IPv6 address, on which no instance listens.
+                .flatMap(row -> row.path("differences").findValuesAsText("address"))
+                .allMatch(address -> address.toString().startsWith("["));
     }
 
     /** Registers instances that match the selectors of every service. */
@@ -199,8 +207,14 @@ final class RecipesTest {
         }
         for (var rule : config.publish()) {
             String host = rule.path("host").asText().replace("{name}", PUBLISHED_SERVICE);
+            String path = rule.path("path").asText().replace("{name}", PUBLISHED_SERVICE);
             targets.add(
-                    routed(config, rule.path("frontend").asText(), PUBLISHED_SERVICE, host, "/"));
+                    routed(
+                            config,
+                            rule.path("frontend").asText(),
+                            PUBLISHED_SERVICE,
+                            host.replace("*", "any"),
+                            path));
         }
         assertThat(targets).isNotEmpty();
         return targets;
@@ -229,14 +243,15 @@ final class RecipesTest {
         return Integer.parseInt(bind.replaceFirst("[^:]*:(\\d+).*", "$1"));
     }
 
-    private void sendTraffic(List<Target> targets, MasterCli master) throws Exception {
+    private void sendTraffic(List<Target> targets, MasterCli master, boolean keepAlive)
+            throws Exception {
         Queue<String> failures = new ConcurrentLinkedQueue<>();
         List<Client> clients = new ArrayList<>();
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             try {
                 for (Target target : targets) {
                     for (int number = 0; number < CLIENTS_PER_TARGET; number++) {
-                        clients.add(new Client(target, number % 2 == 0, failures));
+                        clients.add(new Client(target, keepAlive && number % 2 == 0, failures));
                         threads.execute(clients.getLast());
                     }
                 }

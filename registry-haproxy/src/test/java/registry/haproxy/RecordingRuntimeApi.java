@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.stream.Collectors;
 import registry.api.Session;
 import registry.haproxy.runtime.RuntimeApi;
 
@@ -55,13 +54,6 @@ public final class RecordingRuntimeApi implements RuntimeApi {
             return "IP changed from '127.0.0.1' to '10.0.0.1', port changed from '1' to '"
                     + port
                     + "' by 'stats socket command'";
-        }
-        if (command.startsWith("show servers state ")) {
-            String backend = " " + command.substring("show servers state ".length()) + " ";
-            return replies.getOrDefault("show servers state", "")
-                    .lines()
-                    .filter(line -> line.startsWith("#") || line.contains(backend))
-                    .collect(Collectors.joining("\n"));
         }
         if (command.startsWith("show stat ")) {
             return "# pxname,svname,scur";

@@ -22,33 +22,49 @@ final class RemovedServiceTest extends ControllerFixture {
     @ValueSource(booleans = {false, true})
     void clientsOfAReplacedServiceFinishTheirRequests(boolean byRestart) throws Exception {
         String service = "%s: {route: {frontend: entrance}, drain: 10m}";
-        String keepAlive = "defaults: [timeout http-keep-alive 1m]";
+
         try (var blue = new BackendServer("blue");
                 var green = new BackendServer("green")) {
             registry.put("blue", "b", "127.0.0.1", blue.port());
             registry.put("green", "g", "127.0.0.1", green.port());
-            start(configWith(keepAlive, service.formatted("blue")));
+            start(config(service.formatted("blue")));
             await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
-            try (Socket idle = connect();
-                    Socket late = connect()) {
-                assertThat(request(late, "/", "")).endsWith("blue");
+            try (Socket idle = connect()) {
                 assertThat(request(idle, "/", "")).endsWith("blue");
                 CompletableFuture<String> running = sendSlowRequest();
-                await().atMost(15, SECONDS).until(() -> blue.requests() == 3);
+                await().atMost(15, SECONDS).until(() -> blue.requests() == 2);
                 if (byRestart) {
                     controller.detach();
-                    start(configWith(keepAlive, service.formatted("green")));
+                    start(config(service.formatted("green")));
                 } else {
-                    controller.updateConfig(configWith(keepAlive, service.formatted("green")));
+                    controller.updateConfig(config(service.formatted("green")));
                 }
                 await().atMost(15, SECONDS).until(() -> status().contains("\"reloads\": 1"));
                 assertThat(httpGet(frontend, "x", "/")).endsWith("green");
-                assertThat(request(idle, "/", "")).startsWith("HTTP/1.1 200").endsWith("blue");
+                assertThat(request(idle, "/", "")).startsWith("HTTP/1.1 200").endsWith("green");
                 blue.release();
                 assertThat(running.get(15, SECONDS)).endsWith("blue");
                 assertThat(status()).doesNotContain("\"blue\"");
-                blue.kill();
-                assertThat(request(late, "/", "")).startsWith("HTTP/1.1 200").endsWith("green");
+            }
+        }
+    }
+
+    @Test
+    void removedServiceKeepsItsDrainTimeAcrossARestart() throws Exception {
+        String old =
+                "old: {mode: tcp, bind: '127.0.0.1:%d', drain: 5s}\nweb: {}".formatted(frontend);
+        try (var one = new BackendServer("one")) {
+            registry.put("old", "o1", "127.0.0.1", one.port());
+            start(old);
+            await().atMost(30, SECONDS).until(() -> status().contains("\"inSync\": true"));
+            try (Socket client = connect()) {
+                assertThat(request(client, "/", "")).endsWith("one");
+                controller.updateConfig(config("web: {}"));
+                await().atMost(30, SECONDS).until(() -> serving("old").isEmpty());
+                controller.detach();
+                assertThat(request(client, "/", "")).endsWith("one");
+                start("web: {}");
+                assertThat(client.getInputStream().read()).isNegative();
             }
         }
     }

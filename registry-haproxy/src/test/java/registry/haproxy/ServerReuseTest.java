@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests that an HAProxy server that is changed or added at run time behaves like a server that is
- * declared in the configuration file.
+ * Tests that an HAProxy server that is changed at run time behaves like a server that is declared
+ * in the configuration file.
  */
 @Tag("verify")
 final class ServerReuseTest extends ControllerFixture {
@@ -40,6 +40,7 @@ final class ServerReuseTest extends ControllerFixture {
                     web(
                             "slots: 2\nbackend: [http-reuse never]\nfrontend: [timeout http-keep-alive 1m]"));
             awaitUp(old);
+            long version = loadedVersion();
             try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
                 assertThat(request(client, "")).endsWith("old");
 
@@ -48,19 +49,26 @@ final class ServerReuseTest extends ControllerFixture {
                 registry.put("web", "w", "", third.port());
                 awaitUp(third);
 
-                assertThat(request(client, "")).endsWith("new");
+                // Before HAProxy 3.2, the third instance needs a reload, which closes the
+                // connection.
+                if (loadedVersion() == version) {
+                    assertThat(request(client, "")).endsWith("new");
+                } else {
+                    client.setSoTimeout(30_000);
+                    assertThat(client.getInputStream().read()).isNegative();
+                }
             }
             assertThat(file()).contains("server srv2 ").doesNotContain("server srv3 ");
         }
     }
 
     @Test
-    void dynamicServerSetsCookieThatKeepsItsClients() throws Exception {
+    void reassignedSlotSetsCookieThatKeepsItsClients() throws Exception {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
             start(
                     web(
-                            "servers: dynamic\nbackend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]"));
+                            "backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]"));
             await().atMost(30, SECONDS).until(() -> loadedVersion() > 0);
             registry.put("web", "w1", "", one.port());
             awaitUp(one);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.Socket;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -44,13 +45,12 @@ final class TrafficSplitTest extends ControllerFixture {
             registry.put("web", "s2", "", failing.port());
             registry.putWith("web", "c1", canary.port(), "\"Tags\":[\"canary\"]");
             start(split(5));
-            awaitServing(stable.port(), failing.port(), canary.port());
+            awaitUp(stable.port(), failing.port(), canary.port());
             long worker = processes().workers().iterator().next();
             awaitCanaryPercent(5);
 
             try (var load = new LoadClient(frontend, 200)) {
-                // Each configuration change moves all traffic to the other subset, so every server
-                // that was receiving requests gets weight 0.
+                // Each configuration change moves all traffic to the other subset.
                 for (int percent : new int[] {100, 0, 100, 0}) {
                     controller.updateConfig(config(split(percent)));
                     awaitCanaryPercent(percent);
@@ -73,6 +73,51 @@ final class TrafficSplitTest extends ControllerFixture {
             registry.remove("web", "s1");
             awaitCanaryPercent(100);
             assertThat(processes().workers()).containsExactly(worker);
+        }
+    }
+
+    @Test
+    void stickyClientLeavesSubsetWithZeroPercent() throws Exception {
+        String cookies =
+                "  backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]";
+        try (var stable = new BackendServer("stable");
+                var canary = new BackendServer("canary")) {
+            registry.put("web", "s", "", stable.port());
+            registry.putWith("web", "c", canary.port(), "\"Tags\":[\"canary\"]");
+            start(split(100) + cookies);
+            awaitUp(canary.port());
+            try (Socket client = connect()) {
+                String cookie =
+                        request(client, "/", "")
+                                .replaceFirst("(?s).*(SRV=\\w+).*", "Cookie: $1\r\n");
+                controller.updateConfig(config(split(1) + cookies));
+                awaitUp(stable.port(), canary.port());
+                assertThat(request(client, "/", cookie)).endsWith("canary");
+                controller.updateConfig(config(split(0) + cookies));
+                awaitServing(stable.port());
+                assertThat(request(client, "/", cookie)).endsWith("stable");
+            }
+        }
+    }
+
+    @Test
+    void subsetWithZeroPercentTakesOverWithoutFailedRequest() throws Exception {
+        try (var stable = new BackendServer("stable");
+                var canary = new BackendServer("canary")) {
+            registry.put("web", "s", "", stable.port());
+            registry.putWith("web", "c", canary.port(), "\"Tags\":[\"canary\"]");
+            start(split(0));
+            awaitUp(stable.port());
+            awaitServer(canary.port(), slot -> slot.isReserve() && slot.isUp());
+            try (var load = new LoadClient(frontend, 100)) {
+                await().atMost(15, SECONDS).until(() -> load.responsesFrom("stable") > 20);
+                assertThat(canary.requests()).isZero();
+                stable.kill();
+                awaitServing(stable.port(), canary.port());
+                await().atMost(15, SECONDS).until(() -> load.responsesFrom("canary") > 200);
+                load.close();
+                assertThat(load.failures()).isEmpty();
+            }
         }
     }
 

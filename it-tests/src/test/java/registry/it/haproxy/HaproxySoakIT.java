@@ -10,6 +10,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -68,6 +69,7 @@ final class HaproxySoakIT {
 
     private final Deque<String> history = new ArrayDeque<>();
     private HaproxyEnvironment site;
+    private final Set<String> canaries = new HashSet<>();
     private int started;
     private int canaryPercent = 20;
     private int serverTimeoutSeconds = 100;
@@ -115,7 +117,8 @@ final class HaproxySoakIT {
 
     private void writeConfig(HaproxyEnvironment target) {
         target.writeConfig(
-                "global: [log stdout format iso local0]\ndefaults: [log global, option dontlog-normal, option tcplog]",
+                "global: [log stdout format iso local0 notice]\ntimeout: {server: %ds}"
+                        .formatted(serverTimeoutSeconds),
                 """
                 frontends:
                   web: {bind: "127.0.0.1:%1$d"}
@@ -128,13 +131,11 @@ final class HaproxySoakIT {
                     drain: %4$ds
                   api:
                     route: {frontend: web, hosts: [api]}
-                    servers: dynamic
                     balance: leastconn
-                    backend: [timeout server %5$ds]
                     drain: %4$ds
                   db:
                     mode: tcp
-                    bind: 127.0.0.1:%6$d
+                    bind: 127.0.0.1:%5$d
                     slots: 4
                     drain: %4$ds
                 """
@@ -143,7 +144,6 @@ final class HaproxySoakIT {
                                 backendOf("shop"),
                                 canaryPercent,
                                 DRAIN_TIMEOUT.toSeconds(),
-                                serverTimeoutSeconds,
                                 tcpPort));
     }
 
@@ -214,6 +214,9 @@ final class HaproxySoakIT {
         int port = freedPorts.isEmpty() ? Ports.free(1)[0] : freedPorts.remove();
         var backend = new EchoBackend(service + "-" + ++started, port);
         instancesOf(service).add(backend);
+        if (random.nextInt(3) == 0) {
+            canaries.add(backend.name());
+        }
         record("register " + backend.name() + " on port " + port);
         put(
                 "/v1/agent/service/register",
@@ -224,7 +227,7 @@ final class HaproxySoakIT {
                                 backend.name(),
                                 service,
                                 port,
-                                random.nextInt(3) == 0 ? "canary" : "stable"));
+                                canaries.contains(backend.name()) ? "canary" : "stable"));
         awaitServing(service);
     }
 
@@ -233,8 +236,17 @@ final class HaproxySoakIT {
     }
 
     private void awaitServing(String service) {
+        // A subset with 0 percent is out of service unless the other subset is empty.
+        List<EchoBackend> weighted =
+                instancesOf(service).stream()
+                        .filter(each ->
+                                !service.equals("shop")
+                                        || canaryPercent
+                                                != (canaries.contains(each.name()) ? 0 : 100))
+                        .toList();
         Set<Integer> ports =
-                instancesOf(service).stream().map(EchoBackend::port).collect(Collectors.toSet());
+                (weighted.isEmpty() ? instancesOf(service) : weighted)
+                        .stream().map(EchoBackend::port).collect(Collectors.toSet());
         HaproxyEnvironment.await(
                 () -> site.haproxy().servingPorts(backendOf(service)).equals(ports));
     }

@@ -30,7 +30,8 @@ record HaproxySocket(Path worker, Path master) {
     record Server(String name, int port, int state, int admin) {
         /** Returns whether the server can receive new requests. */
         boolean isServing() {
-            return state == RUNNING && (admin & NOT_SERVING_MASK) == 0 && port > 0;
+            boolean isReserve = name.equals("srv0");
+            return state == RUNNING && (admin & NOT_SERVING_MASK) == 0 && port > 0 && !isReserve;
         }
     }
 

@@ -145,6 +145,8 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
         }
         site.killHaproxy();
         site.startHaproxy();
+        // The servers have an HTTP check, so they start as down.
+        site.awaitServing();
         List<String> errors = checkFirstResponses();
         if (running == RunningProcesses.NONE) {
             site.startRegistryHaproxy();

@@ -75,17 +75,17 @@ final class CachedService {
     @Nullable ServiceConfig service;
 
     /**
-     * The last resolved address of each host name. After a restart, these addresses are used until
-     * a DNS lookup succeeds.
+     * The last resolved addresses of each host name. After a restart, these addresses are used
+     * until a DNS lookup succeeds.
      */
-    Map<String, InetAddress> resolved = Map.of();
+    Map<String, HostAddresses> resolved = Map.of();
 
     private final boolean restored;
     private List<DesiredServer> lastGood = List.of();
     private final Map<Endpoint, Instant> drainingSince = new HashMap<>();
     private final Map<Endpoint, RecentInstance> recent = new LinkedHashMap<>();
     private List<SkippedInstance> skipped = List.of();
-    private Set<Endpoint> critical = Set.of();
+    private Set<String> unresolved = Set.of();
     private @Nullable Instant emptySince;
     private @Nullable Instant deregisteredSince;
     private long index;
@@ -118,7 +118,7 @@ final class CachedService {
         lastResponseAt = now;
         error = null;
         skipped = response.skipped();
-        critical = response.critical();
+        unresolved = response.unresolved();
         // A lower index means that the registry was restored from a snapshot or replaced.
         boolean indexWentBackward = Long.compareUnsigned(newIndex, index) < 0;
         index = indexWentBackward && response.instances().isEmpty() ? DATA_LOST_INDEX : newIndex;
@@ -192,16 +192,8 @@ final class CachedService {
         error = reason;
     }
 
-    boolean isCritical(Endpoint endpoint) {
-        return critical.contains(endpoint);
-    }
-
     boolean isKnown() {
         return lastResponseAt != null || restored;
-    }
-
-    boolean wasQueried() {
-        return lastResponseAt != null || error != null;
     }
 
     /**
@@ -245,7 +237,7 @@ final class CachedService {
     }
 
     /** Returns the addresses of the instances whose drain time has passed. */
-    Set<Endpoint> expired(ServiceConfig service, Instant now) {
+    private Set<Endpoint> expired(ServiceConfig service, Instant now) {
         return drainingSince.keySet().stream()
                 .filter(endpoint -> isExpired(endpoint, service, now))
                 .collect(Collectors.toUnmodifiableSet());
@@ -256,14 +248,24 @@ final class CachedService {
         return since != null && !now.isBefore(since.plus(service.drain()));
     }
 
-    DesiredState.View view(List<DesiredServer> instances) {
+    DesiredState.View view(ServiceConfig config, Instant now) {
+        List<DesiredServer> instances = instances(config, now).orElse(List.of());
         boolean stale = !instances.isEmpty() && (emptySince != null || lastResponseAt == null);
         String reason =
                 error == null && stale && index == DATA_LOST_INDEX
                         ? "the registry may have lost data: the query returned no healthy "
                                 + "instances, and X-Consul-Index went backward"
                         : error;
-        return new DesiredState.View(instances, skipped, lastResponseAt, reason, stale);
+        return new DesiredState.View(
+                config,
+                isKnown(),
+                instances,
+                expired(config, now),
+                skipped,
+                unresolved,
+                lastResponseAt,
+                reason,
+                stale);
     }
 
     /** Returns the state to persist, in the format that {@link #fromJson} reads. */
@@ -273,8 +275,10 @@ final class CachedService {
         if (emptySince != null) {
             root.put("emptySince", emptySince.toEpochMilli());
         }
-        resolved.forEach((host, address) ->
-                root.withObjectProperty("resolved").put(host, address.getHostAddress()));
+        resolved.forEach((host, addresses) -> {
+            ArrayNode list = root.withObjectProperty("resolved").putArray(host);
+            addresses.current().forEach(address -> list.add(address.getHostAddress()));
+        });
         ArrayNode instances = root.putArray("members");
         for (DesiredServer instance :
                 deregisteredSince == null ? lastGood : List.<DesiredServer>of()) {
@@ -317,10 +321,14 @@ final class CachedService {
             }
         }
         cached.lastGood = List.copyOf(instances);
-        Map<String, InetAddress> resolved = new HashMap<>();
+        Map<String, HostAddresses> resolved = new HashMap<>();
         for (Map.Entry<String, JsonNode> host : root.path("resolved").properties()) {
-            Endpoint.parseAddress(host.getValue().asText())
-                    .ifPresent(address -> resolved.put(host.getKey(), address));
+            List<InetAddress> addresses =
+                    host.getValue()
+                            .valueStream()
+                            .flatMap(text -> Endpoint.parseAddress(text.asText()).stream())
+                            .toList();
+            resolved.put(host.getKey(), HostAddresses.of(addresses));
         }
         cached.resolved = resolved;
         cached.index = root.path("index").asLong();

@@ -32,6 +32,15 @@ public final class CatalogWatches implements AutoCloseable {
 
     private volatile List<RegistryClient> clients = List.of();
 
+    /** An agent rejected a query that it accepts without the service's {@code filter}. */
+    public static final class InvalidFilterException extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        InvalidFilterException(String message) {
+            super(message);
+        }
+    }
+
     private record RunningWatch(ServiceWatch watch, Thread thread) {
         void stop() {
             thread.interrupt();

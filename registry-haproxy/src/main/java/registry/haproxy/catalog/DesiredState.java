@@ -4,11 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -16,11 +14,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -41,8 +39,13 @@ public final class DesiredState {
     private final Map<String, CachedService> services = new LinkedHashMap<>();
 
     /**
-     * A snapshot of one service for status reporting.
+     * A snapshot of one service.
      *
+     * @param isKnown whether there is a response or a cached list. If not, HAProxy keeps its
+     *     servers.
+     * @param instances the instances to serve, with their registered weights
+     * @param expired the addresses of the instances in maintenance whose drain time has passed
+     * @param unresolved the host names whose last lookup failed
      * @param lastResponseAt the time of the last response, or null if there has been none since
      *     startup
      * @param error the error of the last query, or a warning that the registry may have lost data.
@@ -52,15 +55,32 @@ public final class DesiredState {
      *     responded since startup.
      */
     public record View(
+            ServiceConfig service,
+            boolean isKnown,
             List<DesiredServer> instances,
+            Set<Endpoint> expired,
             List<SkippedInstance> skipped,
+            Set<String> unresolved,
             @Nullable Instant lastResponseAt,
             @Nullable String error,
-            boolean stale) {}
+            boolean stale) {
+        public View withInstances(List<DesiredServer> served) {
+            return new View(
+                    service,
+                    isKnown,
+                    served,
+                    expired,
+                    skipped,
+                    unresolved,
+                    lastResponseAt,
+                    error,
+                    stale);
+        }
+    }
 
     /** Returns the desired state that is persisted in the configured data directory. */
     public static DesiredState of(ControllerConfig config) {
-        return new DesiredState(config.dataDir().resolve("last-good.json"), Clock.systemUTC());
+        return new DesiredState(config.dataDir().resolve("last-good.json"), Clock.SYSTEM);
     }
 
     /**
@@ -106,7 +126,7 @@ public final class DesiredState {
             return changed;
         }
         Optional<List<DesiredServer>> before = instances(service);
-        boolean isFirst = entryForUpdate(service).applyResponse(response, index, clock.instant());
+        boolean isFirst = entryForUpdate(service).applyResponse(response, index, clock.now());
         // A service without healthy instances keeps its last known addresses. Drop those that
         // another service now uses, so that clients do not reach the wrong service.
         services.forEach((key, candidate) -> {
@@ -134,33 +154,18 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the instances to serve, with HAProxy weights. Returns an empty optional if the
-     * instances are not known yet, and an empty list if there are none.
+     * Returns the instances to serve. Returns an empty optional if the instances are not known yet,
+     * and an empty list if there are none.
      */
-    public synchronized Optional<List<DesiredServer>> instances(ServiceConfig service) {
-        return instances(service, _ -> true);
+    synchronized Optional<List<DesiredServer>> instances(ServiceConfig service) {
+        return entryFor(service).instances(service, clock.now());
     }
 
     /**
-     * Returns the instances to serve, like {@link #instances(ServiceConfig)}, but takes into
-     * account which instances are down in HAProxy. The weights are chosen so that each subset of a
-     * {@code split} still receives its configured percentage, as long as one of its instances is
-     * up.
-     *
-     * @param isUp whether HAProxy can currently send requests to an address
-     */
-    public synchronized Optional<List<DesiredServer>> instances(
-            ServiceConfig service, Predicate<Endpoint> isUp) {
-        return entryFor(service)
-                .instances(service, clock.instant())
-                .map(instances -> ServerWeights.assign(instances, service.split(), isUp));
-    }
-
-    /**
-     * Returns the last resolved address of each of the service's host names. The addresses are
+     * Returns the last resolved addresses of each of the service's host names. The addresses are
      * returned even if the service's selectors have changed since they were stored.
      */
-    synchronized Map<String, InetAddress> resolved(String serviceKey) {
+    synchronized Map<String, HostAddresses> resolved(String serviceKey) {
         CachedService cached = services.get(serviceKey);
         return cached == null ? Map.of() : cached.resolved;
     }
@@ -169,44 +174,19 @@ public final class DesiredState {
      * Stores the resolved addresses of the service's host names. Does nothing if the calling thread
      * is interrupted, because an interrupt means that the watch was stopped.
      */
-    synchronized void setResolved(ServiceConfig service, Map<String, InetAddress> addresses) {
+    synchronized void setResolved(ServiceConfig service, Map<String, HostAddresses> addresses) {
         if (!Thread.currentThread().isInterrupted()) {
             entryForUpdate(service).resolved = addresses;
         }
-    }
-
-    /** Returns the addresses of the draining instances whose drain time has passed. */
-    public synchronized Set<Endpoint> expired(ServiceConfig service) {
-        return entryFor(service).expired(service, clock.instant());
-    }
-
-    /**
-     * Returns whether the registry's last response reported the instance as critical. Maintenance
-     * checks do not count. The result is always false for a {@code single_writer} service.
-     */
-    public synchronized boolean isCritical(ServiceConfig service, Endpoint endpoint) {
-        return entryFor(service).isCritical(endpoint);
     }
 
     /**
      * Returns the last known instances of the service, including those that have finished draining.
      * Returns an empty list for an unknown service.
      */
-    public synchronized List<DesiredServer> lastKnownInstances(String serviceKey) {
+    synchronized List<DesiredServer> lastKnownInstances(String serviceKey) {
         CachedService cached = services.get(serviceKey);
         return cached == null ? List.of() : cached.lastGood();
-    }
-
-    public synchronized boolean isKnown(ServiceConfig service) {
-        return entryFor(service).isKnown();
-    }
-
-    /**
-     * Returns whether at least one query for the service has completed since startup, successfully
-     * or not. Changing the service's selectors resets the result to false.
-     */
-    public synchronized boolean wasQueried(ServiceConfig service) {
-        return entryFor(service).wasQueried();
     }
 
     /** Returns the keys of the cached services, in the order in which they were added. */
@@ -215,7 +195,12 @@ public final class DesiredState {
     }
 
     public synchronized View view(ServiceConfig service) {
-        return entryFor(service).view(instances(service).orElse(List.of()));
+        return entryFor(service).view(service, clock.now());
+    }
+
+    /** Returns a consistent snapshot of several services. */
+    public synchronized List<View> views(List<ServiceConfig> wanted) {
+        return wanted.stream().map(this::view).toList();
     }
 
     /** Persists the last known instances if they have changed. Blocks until the file is fsynced. */

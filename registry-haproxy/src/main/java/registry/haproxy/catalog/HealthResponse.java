@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.api.HealthCheck;
@@ -28,9 +29,7 @@ import registry.haproxy.config.LogSanitizer;
  * @param instances the instances that are healthy or draining, sorted by name
  * @param failing the addresses of the unhealthy instances. This set is empty for a {@code
  *     single_writer} service.
- * @param critical the addresses of the instances that have a critical check other than a
- *     maintenance check. Addresses that are also in {@code instances} are omitted. This set is
- *     empty for a {@code single_writer} service.
+ * @param unresolved the host names whose last lookup failed, in alphabetical order
  * @param unselected the addresses of instances that are known to be registered but do not match the
  *     service's selectors
  * @param skipped the instances with an invalid or duplicate registration, or with an unresolved
@@ -39,7 +38,7 @@ import registry.haproxy.config.LogSanitizer;
 public record HealthResponse(
         List<DesiredServer> instances,
         Set<Endpoint> failing,
-        Set<Endpoint> critical,
+        Set<String> unresolved,
         Set<Endpoint> unselected,
         List<SkippedInstance> skipped) {
     private static final int MAX_NAME_LENGTH = 255;
@@ -97,32 +96,37 @@ public record HealthResponse(
      * excluded by the service's {@code meta} selector, or skipped as unusable. The standbys of a
      * {@code single_writer} service are ignored.
      *
-     * @param resolved the IP address of each host name that has been resolved
+     * @param resolved the addresses of the host names. An instance yields one server for each.
      */
     static HealthResponse of(
-            List<JsonNode> entries, ServiceConfig service, Map<String, InetAddress> resolved) {
+            List<JsonNode> entries, ServiceConfig service, Map<String, HostAddresses> resolved) {
         Map<Endpoint, DesiredServer> instances = new HashMap<>();
         Set<Endpoint> failing = new HashSet<>();
-        Set<Endpoint> critical = new HashSet<>();
+
         Set<Endpoint> unselected = new HashSet<>();
         List<SkippedInstance> skipped = new ArrayList<>();
+        List<DesiredServer> held = new ArrayList<>();
         for (JsonNode entry :
                 service.singleWriter() ? withoutStandbys(entries, service) : entries) {
             String node = entry.path("Node").path("Node").asText();
             String id = entry.path("Service").path("ID").asText();
             String name = LogSanitizer.of(node + "/" + id);
             try {
-                Endpoint endpoint = validate(entry, service).resolve(resolved);
-                Optional<DesiredServer> server = toDesiredServer(entry, endpoint, name, service);
-                if (server.isPresent()) {
-                    instances.merge(
-                            server.get().endpoint(),
-                            server.get(),
-                            (first, second) -> resolveDuplicate(first, second, skipped));
-                } else {
-                    (hasMeta(entry, service) ? failing : unselected).add(endpoint);
-                    if (isCritical(entry)) {
-                        critical.add(endpoint);
+                InstanceAddress address = validate(entry, service);
+                HostAddresses addresses = address.resolve(resolved);
+                for (InetAddress each : served(addresses, service)) {
+                    Endpoint endpoint = address.endpoint(each);
+                    Optional<DesiredServer> server =
+                            toDesiredServer(entry, endpoint, name, service);
+                    if (server.isEmpty()) {
+                        (hasMeta(entry, service) ? failing : unselected).add(endpoint);
+                    } else if (addresses.held().containsKey(each)) {
+                        held.add(server.get().withWeight(0));
+                    } else {
+                        instances.merge(
+                                endpoint,
+                                server.get(),
+                                (first, second) -> resolveDuplicate(first, second, skipped));
                     }
                 }
             } catch (IllegalArgumentException e) {
@@ -133,22 +137,25 @@ public record HealthResponse(
                 }
             }
         }
+        held.forEach(server -> instances.putIfAbsent(server.endpoint(), server));
         // The order of entries is unspecified. Sort them so that the same instances always produce
         // the same HAProxy configuration file.
         List<DesiredServer> sorted = new ArrayList<>(instances.values());
         sorted.sort(
                 Comparator.comparing(DesiredServer::name)
                         .thenComparing(m -> m.endpoint().toString()));
-        critical.removeAll(instances.keySet());
+        Set<String> unresolved = new TreeSet<>(resolved.keySet());
+        unresolved.removeIf(host -> !resolved.getOrDefault(host, HostAddresses.NONE).hasFailed());
         return new HealthResponse(
-                List.copyOf(sorted), failing, critical, unselected, List.copyOf(skipped));
+                List.copyOf(sorted), failing, unresolved, unselected, List.copyOf(skipped));
     }
 
-    private static boolean isCritical(JsonNode entry) {
-        return entry.path("Checks")
-                .valueStream()
-                .filter(check -> !HealthCheck.isMaintenance(check.path("CheckID").asText()))
-                .anyMatch(check -> check.path("Status").asText().equals(HealthCheck.CRITICAL));
+    /** Returns the addresses that get a server. A writer's choice must not depend on history. */
+    private static List<InetAddress> served(HostAddresses addresses, ServiceConfig service) {
+        return service.singleWriter()
+                ? addresses.current().subList(0, 1)
+                : Stream.concat(addresses.current().stream(), addresses.held().keySet().stream())
+                        .toList();
     }
 
     /**
@@ -166,16 +173,18 @@ public record HealthResponse(
                                         entry -> validAddress(entry, service).isPresent()));
         Optional<JsonNode> writer =
                 byValidity.getOrDefault(true, List.of()).stream()
-                        .filter(entry -> hasMeta(entry, service) && isPassing(entry))
+                        .filter(entry -> hasMeta(entry, service) && isHealthy(entry))
                         .min(WriterOrder.of(service));
         return Stream.concat(writer.stream(), byValidity.getOrDefault(false, List.of()).stream())
                 .toList();
     }
 
-    private static boolean isPassing(JsonNode entry) {
+    private static boolean isHealthy(JsonNode entry) {
         return entry.path("Checks")
                 .valueStream()
-                .allMatch(check -> check.path("Status").asText().equals(HealthCheck.PASSING));
+                .map(check -> check.path("Status").asText())
+                .allMatch(status ->
+                        status.equals(HealthCheck.PASSING) || status.equals(HealthCheck.WARNING));
     }
 
     /**
@@ -203,7 +212,7 @@ public record HealthResponse(
         rest.addAll(all.unselected);
         rest.addAll(all.failing);
         all.instances.forEach(server -> rest.add(server.endpoint()));
-        return new HealthResponse(instances, failing, critical, rest, skipped);
+        return new HealthResponse(instances, failing, unresolved, rest, skipped);
     }
 
     /**

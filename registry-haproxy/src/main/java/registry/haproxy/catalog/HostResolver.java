@@ -5,13 +5,9 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -20,15 +16,18 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
  * Periodically resolves the host names of one service's instances with the system resolver. After a
- * failed lookup, the last address is kept. Lookups run in the background, but {@link #track} waits
- * up to 500 ms for new names. A slow name server therefore delays an update from the registry by at
- * most 500 ms. Thread-safe.
+ * failed lookup, the last addresses are kept. Lookups run in the background, but {@link #track}
+ * waits up to 500 ms for new names. A slow name server therefore delays an update from the registry
+ * by at most 500 ms. Thread-safe.
  */
 final class HostResolver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostResolver.class);
@@ -44,20 +43,12 @@ final class HostResolver implements AutoCloseable {
             Executors.newCachedThreadPool(
                     Thread.ofPlatform().name("host-resolver").daemon().factory());
 
-    /**
-     * The order of preference for addresses: IPv4 first, then the lowest address. The choice
-     * therefore does not depend on the order of the DNS records.
-     */
-    private static final Comparator<InetAddress> PREFERENCE =
-            Comparator.<InetAddress>comparingInt(address -> address.getAddress().length)
-                    .thenComparing(InetAddress::getAddress, Arrays::compareUnsigned);
-
     private final ServiceConfig service;
     private final Runnable onChange;
-    private final Map<String, InetAddress> addresses;
+    private final Map<String, HostAddresses> addresses;
 
     @GuardedBy("this")
-    private final Map<String, Thread> refreshers = new HashMap<>();
+    private final Map<String, Loop> refreshers = new HashMap<>();
 
     private final Semaphore lookups = new Semaphore(MAX_CONCURRENT_LOOKUPS, true);
 
@@ -70,14 +61,14 @@ final class HostResolver implements AutoCloseable {
      * @param lastKnown addresses to use until a lookup succeeds
      * @param onChange called on a background thread after an address has changed
      */
-    HostResolver(ServiceConfig service, Map<String, InetAddress> lastKnown, Runnable onChange) {
+    HostResolver(ServiceConfig service, Map<String, HostAddresses> lastKnown, Runnable onChange) {
         this.service = service;
         this.addresses = new ConcurrentHashMap<>(lastKnown);
         this.onChange = onChange;
     }
 
-    /** Returns the current address of each name that has been resolved. */
-    Map<String, InetAddress> addresses() {
+    /** Returns the addresses of each name that has been looked up. */
+    Map<String, HostAddresses> addresses() {
         return Map.copyOf(addresses);
     }
 
@@ -95,7 +86,7 @@ final class HostResolver implements AutoCloseable {
     private synchronized CountDownLatch startRefreshers(Set<String> names) {
         refreshers.forEach((name, refresher) -> {
             if (!names.contains(name)) {
-                refresher.interrupt();
+                refresher.close();
             }
         });
         refreshers.keySet().retainAll(names);
@@ -104,51 +95,47 @@ final class HostResolver implements AutoCloseable {
                 names.stream().filter(name -> !closed && !refreshers.containsKey(name)).toList();
         var firstLookups = new CountDownLatch(added.size());
         for (String name : added) {
-            refreshers.put(name, Thread.startVirtualThread(() -> refresh(name, firstLookups)));
+            var isFirst = new AtomicBoolean(true);
+            var refresher =
+                    new Loop(
+                            "resolve-" + name,
+                            Clock.SYSTEM,
+                            _ -> {
+                                update(name);
+                                if (isFirst.getAndSet(false)) {
+                                    firstLookups.countDown();
+                                }
+                                return service.resolveInterval();
+                            });
+            refreshers.put(name, refresher);
+            refresher.start();
         }
         return firstLookups;
     }
 
-    private void refresh(String name, CountDownLatch firstLookups) {
-        try {
-            boolean resolved = update(name, true);
-            firstLookups.countDown();
-            while (true) {
-                Thread.sleep(service.resolveInterval());
-                resolved = update(name, resolved);
-            }
-        } catch (InterruptedException e) {
-            // The name is no longer tracked, or the resolver was closed.
-        }
-    }
-
-    /** Looks the name up once and returns whether the lookup succeeded. */
-    private boolean update(String name, boolean logFailure) throws InterruptedException {
-        List<InetAddress> found;
+    private void update(String name) throws InterruptedException {
+        HostAddresses before = addresses.getOrDefault(name, HostAddresses.NONE);
+        HostAddresses after;
         lookups.acquire();
         try {
-            found = LOOKUP_THREADS.submit(() -> lookUp(name)).get();
+            after = before.afterAnswer(LOOKUP_THREADS.submit(() -> lookUp(name)).get());
         } catch (ExecutionException e) {
-            if (logFailure) {
+            if (!before.hasFailed()) {
                 LOG.warn(
-                        "failed to resolve host name: service={} host={} last_address={} error=\"{}\"",
+                        "failed to resolve host name: service={} host={} last_addresses={} error=\"{}\"",
                         service.key(),
                         name,
-                        Optional.ofNullable(addresses.get(name))
-                                .map(InetAddress::getHostAddress)
-                                .orElse("none"),
+                        before.current().stream().map(InetAddress::getHostAddress).toList(),
                         String.valueOf(e.getCause()));
             }
-            return false;
+            after = before.afterFailure();
         } finally {
             lookups.release();
         }
-        // If a name has several records, keep the current address as long as it is one of them.
-        if (!found.contains(addresses.get(name))) {
-            addresses.put(name, Collections.min(found, PREFERENCE));
+        if (!after.equals(before)) {
+            addresses.put(name, after);
             onChange.run();
         }
-        return true;
     }
 
     /**
@@ -166,6 +153,6 @@ final class HostResolver implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
-        refreshers.values().forEach(Thread::interrupt);
+        refreshers.values().forEach(Loop::close);
     }
 }

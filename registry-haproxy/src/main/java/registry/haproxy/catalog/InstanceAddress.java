@@ -2,6 +2,7 @@ package registry.haproxy.catalog;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.net.InetAddress;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -35,7 +36,7 @@ record InstanceAddress(String host, int port) {
                         : serviceAddress;
         var address = new InstanceAddress(host, port);
         if (!address.isHostname()) {
-            address.resolve(Map.of());
+            address.endpoint(InetAddress.ofLiteral(host));
         } else if (!HOSTNAME.matcher(host).matches()) {
             throw new IllegalArgumentException(
                     "address "
@@ -76,17 +77,28 @@ record InstanceAddress(String host, int port) {
     }
 
     /**
-     * Returns the endpoint for HAProxy. Does not block.
+     * Returns the IP addresses of the instance. Does not block.
      *
-     * @param resolved the current address of each host name that has one
-     * @throws IllegalArgumentException with the reason, if there is no usable IP address
+     * @throws IllegalArgumentException if the host name has not been resolved
      */
-    Endpoint resolve(Map<String, InetAddress> resolved) {
-        InetAddress address = Endpoint.parseAddress(host).orElse(resolved.get(host));
-        if (address == null) {
+    HostAddresses resolve(Map<String, HostAddresses> resolved) {
+        HostAddresses addresses =
+                Endpoint.parseAddress(host)
+                        .map(literal -> HostAddresses.of(List.of(literal)))
+                        .orElse(resolved.getOrDefault(host, HostAddresses.NONE));
+        if (addresses.current().isEmpty()) {
             throw new IllegalArgumentException(
                     "host name " + LogSanitizer.quoted(host) + " has not been resolved");
         }
+        return addresses;
+    }
+
+    /**
+     * Returns the endpoint for one of the instance's addresses.
+     *
+     * @throws IllegalArgumentException with the reason, if HAProxy cannot use the address
+     */
+    Endpoint endpoint(InetAddress address) {
         // HAProxy treats the server address 0.0.0.0 specially: it forwards each connection to the
         // client's original destination address.
         if (address.isAnyLocalAddress() || address.isMulticastAddress()) {

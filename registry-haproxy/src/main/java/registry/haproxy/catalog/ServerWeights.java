@@ -3,8 +3,12 @@ package registry.haproxy.catalog;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
@@ -18,36 +22,75 @@ import registry.haproxy.config.ControllerConfig.Subset;
  *   <li>Each subset's percentage is divided among its available instances in proportion to their
  *       registered weights. If a subset has no available instance, its traffic goes to the other
  *       subsets.
- *   <li>The resulting shares are scaled to the range of HAProxy's weights. The scaling factor is
- *       chosen to minimize the rounding error.
+ *   <li>The resulting shares are scaled to the range of HAProxy's weights. See {@link #factor}.
  *   <li>The scaled shares are rounded to integers. Each instance's rounding error is added to the
  *       next instance of the same subset. This keeps the subset's total accurate even if the subset
  *       has many instances and a small percentage.
  * </ol>
  */
-final class ServerWeights {
+public final class ServerWeights {
     private static final int MAX_WEIGHT = 256;
+
+    /** The weights that {@link #factor} tries to give the instances of the first subset. */
+    private static final List<Integer> FIXED_WEIGHTS = List.of(64, 128, 256);
+
+    /** The state of an instance in HAProxy. */
+    public enum Health {
+        /** The instance has no server in service. */
+        ABSENT,
+        /** The server is down only because it has not passed its first checks. */
+        PENDING,
+        UP,
+        FAILED
+    }
+
+    /**
+     * The instances of a service, with their HAProxy weights.
+     *
+     * @param withheld the instances of subsets with 0 percent that must be out of service. Weight 0
+     *     would not be enough, because HAProxy ignores it for sticky clients.
+     */
+    public record Result(List<DesiredServer> served, List<DesiredServer> withheld) {}
 
     private ServerWeights() {}
 
-    /**
-     * Returns the instances, in the same order, with the weights to set in HAProxy.
-     *
-     * @param isUp whether HAProxy can currently send requests to an address
-     */
-    static List<DesiredServer> assign(
-            List<DesiredServer> instances, List<Subset> split, Predicate<Endpoint> isUp) {
+    /** Returns the instances, in the same order, with the weights to set in HAProxy. */
+    public static Result assign(
+            List<DesiredServer> instances, List<Subset> split, Function<Endpoint, Health> health) {
         if (split.isEmpty()) {
-            return scale(instances);
+            return new Result(scale(instances), List.of());
+        }
+        double[] percentages = percentages(split);
+        Function<DesiredServer, Health> state = instance -> health.apply(instance.endpoint());
+        Set<Health> others =
+                instances.stream()
+                        .filter(instance ->
+                                instance.takesRequests() && percentages[instance.subset()] > 0)
+                        .map(state)
+                        .collect(Collectors.toSet());
+        // A subset with 0 percent enters service when all other instances have failed, and stays
+        // until one of them is up.
+        boolean isExpected = others.contains(Health.ABSENT) || others.contains(Health.PENDING);
+        List<DesiredServer> served = new ArrayList<>();
+        List<DesiredServer> withheld = new ArrayList<>();
+        for (DesiredServer instance : instances) {
+            if (percentages[instance.subset()] > 0
+                    || !others.contains(Health.UP)
+                            && (!isExpected || state.apply(instance) != Health.ABSENT)) {
+                served.add(instance);
+            } else if (instance.takesRequests()) {
+                withheld.add(instance.withWeight(1));
+            }
         }
         Predicate<DesiredServer> isAvailable =
-                instance -> instance.takesRequests() && isUp.test(instance.endpoint());
-        return split(
-                instances,
-                split,
-                instances.stream().anyMatch(isAvailable)
-                        ? isAvailable
-                        : DesiredServer::takesRequests);
+                Stream.<Predicate<DesiredServer>>of(
+                                instance -> state.apply(instance) == Health.UP,
+                                instance -> state.apply(instance) != Health.FAILED)
+                        .map(condition -> condition.and(DesiredServer::takesRequests))
+                        .filter(condition -> served.stream().anyMatch(condition))
+                        .findFirst()
+                        .orElse(DesiredServer::takesRequests);
+        return new Result(split(served, percentages, isAvailable), withheld);
     }
 
     /**
@@ -69,18 +112,13 @@ final class ServerWeights {
 
     private static List<DesiredServer> split(
             List<DesiredServer> instances,
-            List<Subset> split,
+            double[] percentages,
             Predicate<DesiredServer> isAvailable) {
         List<DesiredServer> available = instances.stream().filter(isAvailable).toList();
-        double[] registered = new double[split.size() + 1];
+        double[] registered = new double[percentages.length];
         available.forEach(instance -> registered[instance.subset()] += instance.weight());
-        double[] shares = shares(split, registered);
-        double largest =
-                available.stream()
-                        .mapToDouble(instance -> share(instance, shares, registered))
-                        .max()
-                        .orElse(1);
-        double factor = bestFactor(largest, shares);
+        double[] shares = shares(percentages, registered);
+        double factor = factor(available, shares, registered);
 
         double[] exactTotal = new double[shares.length];
         int[] assignedTotal = new int[shares.length];
@@ -103,16 +141,46 @@ final class ServerWeights {
     }
 
     /**
-     * Returns the percentage of traffic for each subset, indexed by {@link DesiredServer#subset}.
-     * Instances that match no subset share the remaining percentage. If all available instances are
-     * in subsets with 0 percent, those subsets get equal shares so that traffic is still served.
+     * Returns the factor that turns shares into weights. If it can, it gives the instances of the
+     * first subset a fixed weight. A change of the percentages then changes only the weights of the
+     * other subsets, so that consistent hashing moves no client within the first.
      */
-    private static double[] shares(List<Subset> split, double[] registered) {
-        double[] shares = new double[registered.length];
-        shares[DesiredServer.NO_SUBSET] = 100 - split.stream().mapToInt(Subset::percent).sum();
-        for (int i = 0; i < split.size(); i++) {
-            shares[i + 1] = split.get(i).percent();
+    private static double factor(
+            List<DesiredServer> available, double[] shares, double[] registered) {
+        double[] largest = new double[shares.length];
+        double total = 0;
+        for (DesiredServer instance : available) {
+            double share = share(instance, shares, registered);
+            largest[instance.subset()] = Math.max(largest[instance.subset()], share);
+            total += share;
         }
+        double first = Arrays.stream(largest).filter(share -> share > 0).findFirst().orElse(1);
+        double highest = Arrays.stream(largest).filter(share -> share > 0).max().orElse(1);
+        for (int weight : FIXED_WEIGHTS) {
+            // The total must be large enough to keep the rounding error small.
+            if (total / first * weight >= MAX_WEIGHT && highest / first * weight <= MAX_WEIGHT) {
+                return weight / first;
+            }
+        }
+        return bestFactor(highest, shares);
+    }
+
+    /**
+     * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. Instances
+     * that match no subset share the remaining percentage.
+     */
+    private static double[] percentages(List<Subset> split) {
+        double[] percentages = new double[split.size() + 1];
+        percentages[DesiredServer.NO_SUBSET] = 100 - split.stream().mapToInt(Subset::percent).sum();
+        for (int i = 0; i < split.size(); i++) {
+            percentages[i + 1] = split.get(i).percent();
+        }
+        return percentages;
+    }
+
+    /** Returns the percentages, or equal shares if all available subsets have 0 percent. */
+    private static double[] shares(double[] percentages, double[] registered) {
+        double[] shares = percentages.clone();
         if (IntStream.range(0, shares.length).noneMatch(i -> shares[i] * registered[i] > 0)) {
             Arrays.setAll(shares, i -> registered[i] > 0 ? 1 : shares[i]);
         }

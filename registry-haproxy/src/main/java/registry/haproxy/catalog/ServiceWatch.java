@@ -3,11 +3,9 @@ package registry.haproxy.catalog;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -58,14 +56,6 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     @GuardedBy("this")
     private @Nullable Response lastResponse;
 
-    /**
-     * The parsed form of the previous response. If the next response has the same index and body
-     * hash, this result is reused instead of parsing the body again. A response is not cached if it
-     * has no healthy or draining instance, or if the service allows host names.
-     */
-    private record Parsed(long index, int bodyHash, HealthResponse health) {}
-
-    private @Nullable Parsed lastParsed;
     private int agentIndex;
     private long index;
     private int failures;
@@ -143,9 +133,26 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             } catch (IOException e) {
                 String context = "services." + service.key() + ": " + client.agent();
                 failure = new IOException(context + ": " + e.getMessage(), e);
+                if (rejectsFilter(client)) {
+                    throw new CatalogWatches.InvalidFilterException(
+                            context + ": " + e.getMessage());
+                }
             }
         }
         throw failure;
+    }
+
+    // Like Consul, the agent uses the same status for an invalid filter as for its own failures.
+    private boolean rejectsFilter(RegistryClient client) throws InterruptedException {
+        String path = CatalogWatches.path(service);
+        try {
+            return service.filter() != null
+                    && client.get(SELECTOR_PARAMETERS.matcher(path).replaceAll(""), REQUEST_TIMEOUT)
+                            .isOk()
+                    && !client.get(path, REQUEST_TIMEOUT).isOk();
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /**
@@ -176,16 +183,6 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 response.index()
                         .orElseThrow(
                                 () -> new IOException("response has no X-Consul-Index header"));
-        int bodyHash = Arrays.hashCode(response.body());
-        Parsed last = lastParsed;
-        if (failures == 0
-                && last != null
-                && last.index() == responseIndex
-                && last.bodyHash() == bodyHash) {
-            publish(last.health(), responseIndex);
-            return responseIndex;
-        }
-        lastParsed = null;
         List<JsonNode> entries = HealthResponse.entries(response.body());
         HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
         List<JsonNode> unfiltered = List.of();
@@ -214,10 +211,6 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             publish(
                     health.withUnselected(HealthResponse.of(unfiltered, service, Map.of())),
                     responseIndex);
-            lastParsed =
-                    health.instances().isEmpty()
-                            ? null
-                            : new Parsed(responseIndex, bodyHash, health);
         }
         return responseIndex;
     }
@@ -271,7 +264,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /** Publishes the last response with the current addresses of its host names. */
     private synchronized void republish() {
         if (lastResponse != null) {
-            Map<String, InetAddress> resolved = resolver.addresses();
+            Map<String, HostAddresses> resolved = resolver.addresses();
             HealthResponse health = HealthResponse.of(lastResponse.entries(), service, resolved);
             HealthResponse all = HealthResponse.of(lastResponse.unfiltered(), service, resolved);
             desired.setResolved(service, resolved);

@@ -14,7 +14,6 @@ import java.util.stream.Stream;
  * @param declared the lines of the section itself
  */
 public record BackendSection(List<String> inherited, List<String> declared) {
-    public static final BackendSection EMPTY = new BackendSection(List.of(), List.of());
 
     private static final Pattern COMMENT = Pattern.compile("(^|\\s)#.*");
     private static final Pattern SPACES = Pattern.compile("\\s+");
@@ -64,6 +63,13 @@ public record BackendSection(List<String> inherited, List<String> declared) {
 
     public boolean has(String words) {
         return lines(words).findAny().isPresent();
+    }
+
+    /** Returns the number of inherited and declared directives, without the section headers. */
+    public long directiveCount() {
+        return Stream.concat(inherited.stream(), declared.stream().skip(1))
+                .filter(line -> !line.isEmpty() && !startsWith(line, "defaults"))
+                .count();
     }
 
     public boolean isHttp() {

@@ -118,6 +118,15 @@ public final class ConfigReader {
         }
         haproxy.putIfAbsent("files", haproxy.get("config"));
         root.set("frontends", toList(root.get("frontends")));
+        for (JsonNode frontend : root.get("frontends")) {
+            JsonNode redirect = frontend.get("redirect_https");
+            if (redirect.isBoolean()) {
+                ((ObjectNode) frontend)
+                        .put(
+                                "redirect_https",
+                                redirect.booleanValue() ? Integer.valueOf(443) : null);
+            }
+        }
         root.set("services", toList(root.get("services")));
         if (root.get("services").isEmpty() && root.get("publish").isEmpty()) {
             document.addError("services", "expected at least one service or publish rule");
@@ -234,10 +243,10 @@ public final class ConfigReader {
                         "missing: set the address that HAProxy listens on");
             }
         }
-        Set<String> standbys = new HashSet<>();
+
         Map<String, ServiceConfig> services = new HashMap<>();
         for (ServiceConfig service : config.services()) {
-            standbys.add(service.standby());
+
             if (services.put(service.key(), service) != null) {
                 document.addError(
                         "services." + service.key(),
@@ -268,15 +277,6 @@ public final class ConfigReader {
             validateSplit(path, service.split());
             service.routes()
                     .forEach(route -> checkRoute(path, service, route, frontendKeys, owners));
-            if (service.routes().isEmpty()
-                    && service.bind().isEmpty()
-                    && !standbys.contains(service.key())
-                    && config.haproxy().template() == null) {
-                document.addError(
-                        path + ".bind",
-                        "missing: set the address that HAProxy listens on for this service, "
-                                + "such as \"127.0.0.1:9000\", or add a route");
-            }
         }
         for (FrontendConfig frontend : config.frontends()) {
             String key = frontend.defaultService();
@@ -294,6 +294,11 @@ public final class ConfigReader {
             if (!frontendKeys.contains(frontend)) {
                 document.addError(
                         path + ".frontend", "\"" + frontend + "\" is not defined under frontends");
+            }
+            if (!(rule.get("host").textValue() + rule.get("path").textValue()).contains("{name}")) {
+                document.addError(
+                        path + ".host",
+                        "expected {name} in host or path, as in \"{name}.example.org\" or \"/api/{name}\"");
             }
             validateSplit(
                     path,

@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -179,29 +178,6 @@ public record ConfigTemplate(String text) {
                 .filter(key -> !placed.contains(key))
                 .forEach(key -> extended.append("\n@backend ").append(key));
         return new ConfigTemplate(extended.toString());
-    }
-
-    /**
-     * Returns a copy of this template in which {@code editor} has been applied to each section. Any
-     * lines before the first section header are passed to the editor as a separate list.
-     *
-     * @param editor modifies the lines of one section in place. The first line of a section is its
-     *     header.
-     */
-    public ConfigTemplate withSections(Consumer<List<String>> editor) {
-        List<String> all = new ArrayList<>();
-        List<String> section = new ArrayList<>();
-        for (String line : text.split("\n", -1)) {
-            if (SECTION.matcher(line).find() && !section.isEmpty()) {
-                editor.accept(section);
-                all.addAll(section);
-                section.clear();
-            }
-            section.add(line);
-        }
-        editor.accept(section);
-        all.addAll(section);
-        return new ConfigTemplate(String.join("\n", all));
     }
 
     /**

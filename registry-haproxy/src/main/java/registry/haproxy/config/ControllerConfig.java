@@ -49,16 +49,15 @@ public record ControllerConfig(
                         .toList();
     }
 
-    /** Returns a copy with the given data directory, services and unpublished services. */
-    public ControllerConfig with(
-            Path newDataDir, List<ServiceConfig> newServices, List<String> newUnpublished) {
+    /** Returns a copy with the given services and unpublished services. */
+    public ControllerConfig with(List<ServiceConfig> newServices, List<String> newUnpublished) {
         return new ControllerConfig(
                 file,
                 agents,
                 agentsTls,
                 token,
                 waitTime,
-                newDataDir,
+                dataDir,
                 listen,
                 haproxy,
                 frontends,
@@ -116,6 +115,7 @@ public record ControllerConfig(
                         haproxy.maxConnections(),
                         haproxy.timeout(),
                         haproxy.statsPage(),
+                        haproxy.trustedProxies(),
                         haproxy.global(),
                         haproxy.defaults()),
                 frontends,
@@ -168,15 +168,22 @@ public record ControllerConfig(
             @Nullable Integer maxConnections,
             Timeouts timeout,
             @Nullable String statsPage,
+            List<String> trustedProxies,
             List<String> global,
             List<String> defaults) {}
 
     public record Timeouts(Duration connect, Duration client, Duration server) {}
 
+    /**
+     * A shared frontend.
+     *
+     * @param redirectHttps the HTTPS port to which requests are redirected, or null
+     */
     public record FrontendConfig(
             String key,
             List<String> bind,
             @Nullable BindTls tls,
+            @Nullable Integer redirectHttps,
             @JsonProperty("default") @Nullable String defaultService,
             List<String> frontend) {}
 
@@ -218,8 +225,6 @@ public record ControllerConfig(
      * @param slots the minimum number of server slots, or 0 to derive the number from the instance
      *     count
      * @param onEmpty how long the last known instances are kept when no instance is healthy
-     * @param removed whether the service was removed from the configuration and its backend is kept
-     *     only to drain connections
      */
     public record ServiceConfig(
             String key,
@@ -240,7 +245,6 @@ public record ControllerConfig(
             @Nullable BindTls tls,
             @JsonProperty("route") List<Route> routes,
             String balance,
-            String servers,
             int slots,
             CheckConfig check,
             @Nullable ServerTls serverTls,
@@ -252,13 +256,7 @@ public record ControllerConfig(
             Duration onEmpty,
             Duration drain,
             List<String> frontend,
-            List<String> backend,
-            boolean removed) {
-
-        public boolean dynamic() {
-            return servers.equals("dynamic");
-        }
-    }
+            List<String> backend) {}
 
     /**
      * One entry of a service's {@code split}. An instance matches the subset if it has all of the

@@ -18,8 +18,7 @@ final class IneffectiveSettings {
                     "on_empty", "drop",
                     "drain", "0s",
                     "weights", "equal",
-                    "health", "passing",
-                    "servers", "slots");
+                    "health", "warning");
 
     private static final String[] HTTP_CHECK_KEYS = {"path", "method", "host", "expect"};
 
@@ -126,11 +125,18 @@ final class IneffectiveSettings {
     }
 
     private void checkFrontend(Section frontend) {
+        if (frontend.has("tls") && frontend.values().path("redirect_https").asBoolean()) {
+            reject(
+                    frontend,
+                    "this frontend accepts only HTTPS; move this setting to the HTTP frontend",
+                    "redirect_https");
+        }
         if (frontend.lines("bind").isEmpty()) {
             reject(
                     frontend,
                     "this frontend is not generated because it has no \"bind\"; set \"bind\", or configure the frontend in the template",
                     "tls",
+                    "redirect_https",
                     "default",
                     "frontend");
         } else if (hasLine(frontend.lines("frontend"), "default_backend")) {
@@ -203,9 +209,6 @@ final class IneffectiveSettings {
     }
 
     private void checkInstances(Section service) {
-        if (service.text("servers").equals("dynamic")) {
-            reject(service, "\"servers: dynamic\" does not use slots", "slots");
-        }
         if (service.has("port")) {
             reject(service, "\"port\" overrides the port of all instances", "port_from_meta");
         }

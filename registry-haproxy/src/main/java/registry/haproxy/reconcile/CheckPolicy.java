@@ -28,13 +28,21 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * @param directives lines to add to the backend section
  * @param serverOptions options to add to each server, each preceded by a space
  * @param isChecked whether a health check or an agent check can mark a server as down
+ * @param checksProtocol whether the check does more than connect, as an HTTP check does
  */
 record CheckPolicy(
-        List<String> directives, String serverOptions, boolean isChecked, Admission admission) {
-    static final CheckPolicy NONE = new CheckPolicy(List.of(), "", false, Admission.IMMEDIATE);
+        List<String> directives,
+        String serverOptions,
+        boolean isChecked,
+        boolean checksProtocol,
+        Admission admission) {
 
     private static final Duration INTERVAL = Duration.ofMillis(500);
     private static final Duration FAST_INTERVAL = Duration.ofMillis(100);
+
+    /** The longest default interval for a server that is down or is changing its state. */
+    private static final Duration MAX_RECOVERY_INTERVAL = Duration.ofSeconds(1);
+
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final int FALL = 5;
 
@@ -78,7 +86,7 @@ record CheckPolicy(
         String userOptions = section.defaultServerOptions() + " " + service.serverOptions();
         if (check.type() == CheckType.NONE) {
             boolean isChecked = hasOption(userOptions, "(agent-)?check");
-            return new CheckPolicy(List.of(), "", isChecked, Admission.IMMEDIATE);
+            return new CheckPolicy(List.of(), "", isChecked, false, Admission.IMMEDIATE);
         }
         List<String> directives = new ArrayList<>();
         if (check.type() == CheckType.HTTP && (isGenerated || !section.definesCheck())) {
@@ -101,7 +109,7 @@ record CheckPolicy(
             timeout = interval.compareTo(TIMEOUT) > 0 ? interval : TIMEOUT;
         }
         if (timeout != null) {
-            directives.add("timeout check " + ConfigRenderer.millis(timeout));
+            directives.add("timeout check " + ConfigLines.millis(timeout));
         }
         Admission admission = Admission.IMMEDIATE;
         if (isProtocolCheck && !section.isHttp()) {
@@ -113,14 +121,19 @@ record CheckPolicy(
             admission = Admission.AFTER_CHECK_UNLESS_ALONE;
         }
         return new CheckPolicy(
-                List.copyOf(directives), serverOptions(service, userOptions), true, admission);
+                List.copyOf(directives),
+                serverOptions(service, userOptions, admission),
+                true,
+                isProtocolCheck,
+                admission);
     }
 
     private static boolean usesTls(ServiceConfig service, String userOptions) {
         return service.serverTls() != null || hasOption(userOptions, "(check-)?ssl");
     }
 
-    private static String serverOptions(ServiceConfig service, String userOptions) {
+    private static String serverOptions(
+            ServiceConfig service, String userOptions, Admission admission) {
         CheckConfig check = service.check();
         // HAProxy also uses the check interval as the connect timeout. With TLS, use a longer
         // interval to leave time for the handshake.
@@ -129,9 +142,28 @@ record CheckPolicy(
         if (rise != null && hasOption(userOptions, "slowstart")) {
             rise = Math.max(rise, RISE);
         }
+        Duration effective =
+                Optional.ofNullable(check.interval())
+                        .or(() -> interval(userOptions))
+                        .orElse(interval);
+        boolean isSlow = effective.compareTo(MAX_RECOVERY_INTERVAL) > 0;
+        // The user's "inter" comes with HAProxy's "fall 3", for which FAST_INTERVAL would mark a
+        // server as down after a very short failure.
+        Duration fast = check.fastInterval();
+        if (fast == null
+                && hasOption(userOptions, "inter")
+                && !hasOption(userOptions, "fastinter")) {
+            fast = isSlow ? MAX_RECOVERY_INTERVAL : effective;
+        }
+        // When HAProxy starts, "downinter" limits the delay before the first check.
+        boolean setsDownInterval =
+                isSlow && admission != Admission.IMMEDIATE && !hasOption(userOptions, "downinter");
         return " check"
                 + option("inter", check.interval(), interval, userOptions)
-                + option("fastinter", check.fastInterval(), FAST_INTERVAL, userOptions)
+                + option("fastinter", fast, FAST_INTERVAL, userOptions)
+                + (setsDownInterval
+                        ? " downinter " + ConfigLines.millis(MAX_RECOVERY_INTERVAL)
+                        : "")
                 + option("fall", check.fall(), FALL, userOptions)
                 + option("rise", rise, RISE, userOptions);
     }
@@ -156,7 +188,7 @@ record CheckPolicy(
         return " "
                 + name
                 + " "
-                + (value instanceof Duration time ? ConfigRenderer.millis(time) : value);
+                + (value instanceof Duration time ? ConfigLines.millis(time) : value);
     }
 
     private static boolean hasOption(String options, String regex) {

@@ -8,14 +8,13 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -23,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.DurableFiles;
-import registry.haproxy.catalog.DesiredServer;
+import registry.common.task.Clock;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -104,39 +103,40 @@ public final class ConfigFile {
     }
 
     /**
-     * Validates {@code text} with {@code haproxy -c}. Returns the error, or null if the
-     * configuration is valid or HAProxy cannot be run.
+     * Validates a structure with {@code haproxy -c}, from a temporary file beside {@code
+     * haproxy.cfg}. Returns the error, or null if it is valid or HAProxy cannot be run.
      */
-    @Nullable String validate(String text) throws IOException {
-        return validate(text, withSuffix(".check"));
+    @Nullable String validate(Structure structure, Path dataDir) throws IOException {
+        return validate(structure, dataDir, _ -> withSuffix(".check"));
     }
 
     /**
-     * Renders {@code config} in a temporary directory and validates it with {@code haproxy -c},
-     * without changing any file that is in use. Blocks until HAProxy exits or the validation times
-     * out.
-     *
-     * @return the error, or null if the configuration is valid or HAProxy cannot be run
+     * Validates a configuration like {@link #validate}, but writes only to a temporary directory.
      */
     public static @Nullable String validationError(ControllerConfig config) throws IOException {
-        Map<String, List<Optional<DesiredServer>>> empty = new HashMap<>();
-        config.services().forEach(service -> empty.put(service.key(), List.of(Optional.empty())));
+        return new ConfigFile(config.haproxy())
+                .validate(
+                        new ConfigRenderer(config).structure(Map.of()),
+                        config.dataDir(),
+                        directory -> directory.resolve("haproxy.cfg"));
+    }
+
+    private @Nullable String validate(
+            Structure structure, Path dataDir, UnaryOperator<Path> candidate) throws IOException {
         Path directory = Files.createTempDirectory("registry-haproxy");
         try {
-            ControllerConfig trial = config.with(directory, config.services(), List.of());
-            var renderer = new ConfigRenderer(trial);
-            renderer.routes().save(config.haproxy().config());
-            // A template can contain the literal path of a route map. Point such paths to the
-            // copies in the temporary directory.
+            for (String map : structure.routes().files().keySet()) {
+                Files.createFile(directory.resolve(Path.of(map).getFileName()));
+            }
+            // HAProxy warns if the state file is missing, and "zero-warning" makes that an error.
+            Path state = directory.resolve("state");
+            Files.writeString(Path.of(state + Structure.START_SUFFIX), ServerStates.HEADER);
+            // This also covers the literal paths of route maps in a template.
             String text =
-                    renderer.render(1, empty)
-                            .replace(config.dataDir() + "/routes-", directory + "/routes-");
-            // Create an empty server state file. HAProxy warns if the file is missing, and the
-            // "zero-warning" directive turns that warning into an error.
-            Path state = Files.writeString(directory.resolve("state"), ServerStates.HEADER);
-            text = text.replace(renderer.stateFile(empty).toString(), state.toString());
-            return new ConfigFile(config.haproxy())
-                    .validate(text, directory.resolve("haproxy.cfg"));
+                    structure
+                            .render(SlotLayout.EMPTY, state)
+                            .replace(dataDir + "/routes-", directory + "/routes-");
+            return validate(text, candidate.apply(directory));
         } finally {
             DurableFiles.deleteTree(directory);
         }
@@ -170,7 +170,7 @@ public final class ConfigFile {
             // Read the output on another thread. Reading it here would block until HAProxy exits,
             // so the timeout would never apply.
             var reader = new FutureTask<>(check.getInputStream()::readAllBytes);
-            Thread.ofVirtual().name("haproxy-check").start(reader);
+            Clock.SYSTEM.start("haproxy-check", reader);
             if (!check.waitFor(validationTimeout)) {
                 check.destroyForcibly();
                 return "haproxy -c timed out";
@@ -263,8 +263,6 @@ public final class ConfigFile {
                 // messages about the server state file, because they do not describe a problem in
                 // the configuration.
                 .filter(line -> !line.matches(".*( found in configuration| server state file ).*"))
-                // Skip the message that HAProxy logs for each server whose saved state is not up.
-                .filter(line -> !line.matches(".* Server \\S+/\\S+ (is|remains|enters) .*"))
                 .map(line -> explain(line, candidate, text));
     }
 

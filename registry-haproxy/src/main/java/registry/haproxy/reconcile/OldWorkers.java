@@ -1,32 +1,39 @@
 package registry.haproxy.reconcile;
 
 import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.StoredJson;
+import registry.haproxy.reconcile.Structure.Backend;
 import registry.haproxy.runtime.MasterCli;
+import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.Worker;
 
 /**
  * Closes connections in old workers, which are the HAProxy workers that earlier reloads have
  * replaced. An old worker runs no health checks and rejects server commands. This class therefore
  * closes an old worker's connections one by one, at the time when the current worker would close
- * them.
+ * them. The connections of a removed service are closed after its {@code drain} time.
  *
  * <p>HAProxy 2.6 may drop a worker's connections if that worker is queried while it exits. Old
  * workers are therefore queried in only two cases: once at startup, to learn which instances they
- * use, and when connections to an instance must be closed. Not thread-safe.
+ * use, and when connections to an instance must be closed. Only {@link #save} is thread-safe.
  */
 final class OldWorkers {
     private static final Logger LOG = LoggerFactory.getLogger(OldWorkers.class);
@@ -42,12 +49,12 @@ final class OldWorkers {
 
     /** An instance to which an old worker may have connections. */
     private static final class Tracked {
-        /** The most recent configuration of the service to which the instance belongs. */
-        ServiceConfig service;
+        /** The most recent drain time of the service to which the instance belongs. */
+        Duration drain = Duration.ZERO;
 
         /**
-         * The {@link System#nanoTime} at which the instance was taken out of service in the current
-         * worker; null while it is in service.
+         * The time at which the instance was taken out of service in the current worker; null while
+         * it is in service.
          */
         @Nullable Long leftAt;
 
@@ -56,120 +63,118 @@ final class OldWorkers {
          * tracked instance were last closed. It is 0 until the connections are closed.
          */
         long closedWorkerPid;
-
-        Tracked(ServiceConfig service) {
-            this.service = service;
-        }
     }
 
-    private final DesiredState desired;
+    /** The drain time of each backend that an old worker may have, for the next process. */
+    private record DrainTimes(Map<String, Duration> backends) {}
+
+    private final Path file;
     private final Map<Server, Tracked> tracked = new HashMap<>();
+    private volatile DrainTimes drainTimes;
     private boolean hasReadOldWorkers;
 
-    OldWorkers(DesiredState desired) {
-        this.desired = desired;
+    OldWorkers(Path dataDir) {
+        this.file = dataDir.resolve("drain-times.json");
+        this.drainTimes =
+                Objects.requireNonNullElse(
+                        StoredJson.read(file, DrainTimes.class), new DrainTimes(Map.of()));
+    }
+
+    void save() throws IOException {
+        StoredJson.write(file, drainTimes);
     }
 
     /**
      * Closes the remaining connections from old workers to instances that have finished draining or
-     * have failed.
+     * have failed. If an old worker does not respond, the next call tries again.
      *
-     * @param worker the PID of the current worker
-     * @param current all servers of the current worker, by backend
-     * @param isLoaded whether the current worker runs the configuration of {@code renderer}
-     * @param now the current {@link System#nanoTime} value
+     * @param running the structure that {@code worker} is running
      */
     void closeDueConnections(
             MasterCli master,
-            long worker,
-            ConfigRenderer renderer,
-            Map<String, List<Slot>> current,
-            boolean isLoaded,
-            long now)
-            throws IOException {
-        Map<Server, Slot> slots = track(renderer, current);
-        if (!hasReadOldWorkers) {
-            for (long pid : master.processes().oldExcept(worker)) {
-                track(renderer, servers(master.worker(pid)));
+            Processes processes,
+            Worker worker,
+            Structure running,
+            List<View> services,
+            long now) {
+        Map<String, Duration> drains = new HashMap<>(drainTimes.backends());
+        running.backends().forEach((key, backend) -> drains.put(key, backend.service().drain()));
+        Map<Server, Slot> slots = track(worker.servers(), drains);
+        Set<Server> expired = new HashSet<>();
+        services.forEach(view ->
+                view.expired()
+                        .forEach(endpoint ->
+                                expired.add(new Server(view.service().key(), endpoint))));
+        List<Long> oldPids = processes.oldExcept(worker.pid());
+        try {
+            if (!hasReadOldWorkers) {
+                for (long pid : oldPids) {
+                    track(servers(master.worker(pid)), drains);
+                }
+                hasReadOldWorkers = true;
             }
-            hasReadOldWorkers = true;
+            Map<Server, Tracked> due = new HashMap<>();
+            tracked.forEach((server, entry) -> {
+                Backend backend = running.backends().get(server.backend());
+                boolean closesNow =
+                        backend != null && backend.closesWhenDown() || expired.contains(server);
+                if (update(entry, slots.get(server), closesNow, worker.pid(), now)) {
+                    due.put(server, entry);
+                }
+            });
+            if (!due.isEmpty()) {
+                closeInAll(master, oldPids, due.keySet());
+            }
+            due.values().forEach(entry -> entry.closedWorkerPid = worker.pid());
+        } catch (IOException e) {
+            LOG.debug("failed to close connections in old workers: error=\"{}\"", e.toString());
+            return;
         }
-        Set<Server> due = new HashSet<>();
-        tracked.forEach((server, entry) -> {
-            Slot slot = slots.get(server);
-            boolean isRemoved = entry.service.removed() && isLoaded;
-            if (slot != null && slot.isInService() && !isRemoved) {
-                entry.leftAt = null;
-            } else if (entry.leftAt == null) {
-                entry.leftAt = now;
-            }
-            if (!isDue(renderer, server.endpoint(), entry, slot, now)) {
-                entry.closedWorkerPid = 0;
-            } else if (entry.closedWorkerPid == 0
-                    || entry.leftAt != null && entry.closedWorkerPid != worker) {
-                // The connections to a removed instance are closed again after each reload. The
-                // reload turns the previous worker into an old worker, which may still have
-                // connections to that instance.
-                due.add(server);
-            }
-        });
-        if (!due.isEmpty()) {
-            closeInAll(master, worker, due);
-        }
-        tracked.forEach((server, entry) -> {
-            if (due.contains(server)) {
-                entry.closedWorkerPid = worker;
-            }
-        });
         tracked.entrySet()
-                .removeIf(mapping ->
-                        mapping.getValue().closedWorkerPid != 0
-                                && !slots.containsKey(mapping.getKey()));
+                .removeIf(entry ->
+                        entry.getValue().closedWorkerPid != 0
+                                && !slots.containsKey(entry.getKey()));
+        Map<String, Duration> remaining = new TreeMap<>();
+        tracked.forEach((server, entry) -> remaining.put(server.backend(), entry.drain));
+        drainTimes = new DrainTimes(remaining);
     }
 
     /**
-     * Returns whether old workers may still have connections to an instance that is out of service.
+     * Updates an instance from its slot in the current worker, and returns whether its connections
+     * must be closed now.
+     *
+     * @param closesNow whether an instance that is not up loses its connections without draining
      */
-    boolean isDraining() {
-        return tracked.values().stream()
-                .anyMatch(entry -> entry.leftAt != null && entry.closedWorkerPid == 0);
-    }
-
-    private boolean isDue(
-            ConfigRenderer renderer,
-            Endpoint endpoint,
-            Tracked entry,
-            @Nullable Slot slot,
-            long now) {
-        ServiceConfig service = entry.service;
-        if (entry.leftAt != null && now - entry.leftAt >= service.drain().toNanos()) {
-            return true;
+    private static boolean update(
+            Tracked entry, @Nullable Slot slot, boolean closesNow, long worker, long now) {
+        if (slot != null && slot.isInService()) {
+            entry.leftAt = null;
+        } else if (entry.leftAt == null) {
+            entry.leftAt = now;
         }
-        if (slot != null && slot.isInService() && slot.isUp()) {
+        boolean isUp = slot != null && slot.isInService() && slot.isUp();
+        boolean hasDrained = entry.leftAt != null && now - entry.leftAt >= entry.drain.toNanos();
+        if (!hasDrained && (isUp || !closesNow)) {
+            entry.closedWorkerPid = 0;
             return false;
         }
-        return renderer.closesConnectionsWhenDown(service)
-                || desired.expired(service).contains(endpoint)
-                || slot != null
-                        && UnresponsiveServers.isUnresponsive(renderer, desired, service, slot);
+        // Each reload adds an old worker, which may still have connections to a removed instance.
+        return entry.closedWorkerPid == 0
+                || entry.leftAt != null && entry.closedWorkerPid != worker;
     }
 
-    /**
-     * Starts tracking the servers that belong to configured services. Returns the used slots of all
-     * given backends, keyed by backend and address.
-     */
-    private Map<Server, Slot> track(ConfigRenderer renderer, Map<String, List<Slot>> backends) {
+    /** Tracks the used slots of the backends that have a drain time, and returns those slots. */
+    private Map<Server, Slot> track(
+            Map<String, List<Slot>> backends, Map<String, Duration> drains) {
         Map<Server, Slot> found = new HashMap<>();
         backends.forEach((backend, slots) -> {
-            ServiceConfig service = renderer.service(backend);
+            Duration drain = drains.get(backend);
             for (Slot slot : slots) {
-                if (slot.isUnused()) {
-                    continue;
-                }
-                var server = new Server(backend, slot.endpoint());
-                found.merge(server, slot, (first, second) -> first.isInService() ? first : second);
-                if (service != null) {
-                    tracked.computeIfAbsent(server, _ -> new Tracked(service)).service = service;
+                if (drain != null && !slot.isUnused()) {
+                    var server = new Server(backend, slot.endpoint());
+                    found.merge(
+                            server, slot, (first, second) -> first.isInService() ? first : second);
+                    tracked.computeIfAbsent(server, _ -> new Tracked()).drain = drain;
                 }
             }
         });
@@ -188,10 +193,10 @@ final class OldWorkers {
      * Closes the connections to the servers in {@code due} in every old worker. If a worker fails
      * to respond, the remaining workers are still processed before the exception is thrown.
      */
-    private static void closeInAll(MasterCli master, long worker, Set<Server> due)
+    private static void closeInAll(MasterCli master, List<Long> oldPids, Set<Server> due)
             throws IOException {
         IOException failure = null;
-        for (long pid : master.processes().oldExcept(worker)) {
+        for (long pid : oldPids) {
             try {
                 close(master.worker(pid), pid, due);
             } catch (IOException e) {

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -24,6 +25,7 @@ import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
+import registry.common.task.Clock;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.ConfigReader;
@@ -34,7 +36,7 @@ import registry.haproxy.config.LogSanitizer;
 
 /**
  * A watch on the catalog that adds a backend and a route for each service whose tags match a {@code
- * publish} rule. The host name is derived only from the service name, because ACLs protect service
+ * publish} rule. The route is derived only from the service name, because ACLs protect service
  * names but not tags or metadata.
  */
 public final class PublishedServices implements Runnable {
@@ -83,7 +85,7 @@ public final class PublishedServices implements Runnable {
     private int agentIndex;
     private long index;
     private boolean failing;
-    private long rateLimitDebtUntil = System.nanoTime();
+    private long rateLimitDebtUntil = Clock.SYSTEM.nanos();
 
     /**
      * Creates a watch. It initially publishes the services that the previous run saved, so that
@@ -105,7 +107,7 @@ public final class PublishedServices implements Runnable {
             String name = key.substring(key.indexOf(':') + 1);
             for (ObjectNode rule : baseConfig.publish()) {
                 ServiceConfig service = services(rule, name, Set.of()).getFirst();
-                if (service.key().equals(key) && desired.isKnown(service)) {
+                if (service.key().equals(key) && desired.view(service).isKnown()) {
                     listed.put(name, Set.of(text(rule, "tag")));
                 }
             }
@@ -148,7 +150,7 @@ public final class PublishedServices implements Runnable {
             while (true) {
                 awaitPublishRules();
                 failing = !poll();
-                long wait = rateLimitDebtUntil - System.nanoTime() - 20 * CHANGE_INTERVAL_NANOS;
+                long wait = rateLimitDebtUntil - Clock.SYSTEM.nanos() - 20 * CHANGE_INTERVAL_NANOS;
                 Thread.sleep(Duration.ofNanos(Math.max(MIN_POLL_INTERVAL_NANOS, wait)));
             }
         } catch (InterruptedException e) {
@@ -270,7 +272,7 @@ public final class PublishedServices implements Runnable {
         listed.putAll(current);
         if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
             rateLimitDebtUntil =
-                    Math.max(rateLimitDebtUntil, System.nanoTime()) + CHANGE_INTERVAL_NANOS;
+                    Math.max(rateLimitDebtUntil, Clock.SYSTEM.nanos()) + CHANGE_INTERVAL_NANOS;
             serve(validatedConfig());
         }
     }
@@ -296,7 +298,7 @@ public final class PublishedServices implements Runnable {
     private boolean hasInstances(String name) {
         return effectiveConfig.services().stream()
                 .filter(service -> service.key().endsWith(":" + name))
-                .anyMatch(service -> !desired.instances(service).orElse(List.of()).isEmpty());
+                .anyMatch(service -> !desired.view(service).instances().isEmpty());
     }
 
     /**
@@ -350,23 +352,38 @@ public final class PublishedServices implements Runnable {
             Map<String, String> rejected) {
         List<ServiceConfig> services = new ArrayList<>(baseConfig.services());
         Set<String> keys = services.stream().map(ServiceConfig::key).collect(Collectors.toSet());
-        Map<String, String> owners = new HashMap<>();
-        baseConfig.services().forEach(service -> claimHosts(owners, service));
+        Map<String, ServiceConfig> owners = new HashMap<>();
+        Set<String> published = new HashSet<>();
+        baseConfig.services().forEach(service -> claimRoutes(owners, service));
         List<String> unpublishedServices = new ArrayList<>();
         for (ObjectNode rule : baseConfig.publish()) {
             int publishedCount = 0;
             for (Map.Entry<String, Set<String>> entry : listed.entrySet()) {
                 String name = entry.getKey();
                 String key = text(rule, "frontend") + ":" + name;
-                if (!entry.getValue().contains(text(rule, "tag")) || owners.containsValue(key)) {
+                if (!entry.getValue().contains(text(rule, "tag")) || published.contains(key)) {
                     continue;
                 }
-                String owner = owners.get(text(rule, "frontend") + " " + host(rule, name));
+                // A host name that is built from the service's name belongs to one service.
+                boolean claimsHost = text(rule, "host").contains("{name}");
+                Route route = route(rule, name);
+                ServiceConfig owner =
+                        owners.get(
+                                route.frontend()
+                                        + " "
+                                        + (claimsHost ? route.hosts() : route.keys()).getFirst());
+                if (owner != null && owner.service().equals(name)) {
+                    // An entry under "services" overrides the rule.
+                    continue;
+                }
                 String error = rejected.get(name);
                 if (!DNS_LABEL.matcher(name).matches()) {
                     error = "name is not a valid DNS label";
                 } else if (owner != null) {
-                    error = "host name is already used by " + owner;
+                    error =
+                            (claimsHost ? "host name" : "path")
+                                    + " is already used by "
+                                    + owner.key();
                 } else if (publishedCount >= MAX_SERVICES) {
                     error =
                             "the publish rule for the tag "
@@ -376,23 +393,27 @@ public final class PublishedServices implements Runnable {
                                     + " services";
                 }
                 if (error == null) {
-                    List<ServiceConfig> published = services(rule, name, keys);
-                    claimHosts(owners, published.getFirst());
-                    services.addAll(published);
+                    List<ServiceConfig> added = services(rule, name, keys);
+                    claimRoutes(owners, added.getFirst());
+                    services.addAll(added);
+                    published.add(key);
                     publishedCount++;
                 } else if (unpublishedServices.size() < MAX_REPORTED_ERRORS) {
                     unpublishedServices.add(LogSanitizer.of(name) + ": " + error);
                 }
             }
         }
-        return baseConfig.with(baseConfig.dataDir(), services, unpublishedServices);
+        return baseConfig.with(services, unpublishedServices);
     }
 
-    private static void claimHosts(Map<String, String> owners, ServiceConfig service) {
+    private static void claimRoutes(Map<String, ServiceConfig> owners, ServiceConfig service) {
         for (Route route : service.routes()) {
-            for (String host : route.hosts()) {
-                owners.put(route.frontend() + " " + host.toLowerCase(Locale.ROOT), service.key());
-            }
+            route.hosts()
+                    .forEach(host ->
+                            owners.put(
+                                    route.frontend() + " " + host.toLowerCase(Locale.ROOT),
+                                    service));
+            route.keys().forEach(key -> owners.put(route.frontend() + " " + key, service));
         }
     }
 
@@ -400,8 +421,11 @@ public final class PublishedServices implements Runnable {
         return rule.path(key).asText();
     }
 
-    private static String host(ObjectNode rule, String name) {
-        return text(rule, "host").replace("{name}", name).toLowerCase(Locale.ROOT);
+    private static Route route(ObjectNode rule, String name) {
+        return new Route(
+                text(rule, "frontend"),
+                List.of(text(rule, "host").replace("{name}", name).toLowerCase(Locale.ROOT)),
+                List.of(text(rule, "path").replace("{name}", name)));
     }
 
     /**
@@ -411,10 +435,15 @@ public final class PublishedServices implements Runnable {
      */
     private static List<ServiceConfig> services(ObjectNode rule, String name, Set<String> keys) {
         String frontend = text(rule, "frontend");
-        String host = host(rule, name);
+        Route route = route(rule, name);
+        String host = route.hosts().getFirst();
         ObjectNode service = rule.deepCopy().put("key", frontend + ":" + name).put("service", name);
-        service.putObject("route").put("frontend", frontend).put("hosts", host).put("paths", "/");
-        service.withObject("/check").putIfAbsent("host", TextNode.valueOf(host));
+        service.putObject("route")
+                .put("frontend", frontend)
+                .put("hosts", host)
+                .put("paths", route.paths().getFirst());
+        service.withObject("/check")
+                .putIfAbsent("host", TextNode.valueOf(host.equals("*") ? name : host));
         JsonNode tags = rule.path("tags");
         service.putArray("tags")
                 .add(text(rule, "tag"))
@@ -424,6 +453,7 @@ public final class PublishedServices implements Runnable {
         String nameFilter = "Service.Service == `" + name + "`";
         String ruleFilter = rule.has("filter") ? "(" + text(rule, "filter") + ") and " : "";
         service.put("filter", ruleFilter + nameFilter);
-        return ConfigReader.services(service.without(List.of("tag", "host", "frontend")), keys);
+        return ConfigReader.services(
+                service.without(List.of("tag", "host", "path", "frontend")), keys);
     }
 }

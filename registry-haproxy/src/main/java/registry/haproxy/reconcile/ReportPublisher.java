@@ -11,14 +11,14 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.haproxy.config.LogSanitizer;
 
 /**
@@ -27,7 +27,7 @@ import registry.haproxy.config.LogSanitizer;
  * node are alive. If either fails, the report remains but the lock is released. An unlocked key
  * therefore shows that the controller has stopped reporting.
  */
-public final class ReportPublisher implements Runnable {
+public final class ReportPublisher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReportPublisher.class);
     private static final Duration PUBLISH_INTERVAL = Duration.ofSeconds(1);
     private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
@@ -60,7 +60,7 @@ public final class ReportPublisher implements Runnable {
     private final Path dataDir;
     private final Supplier<List<RegistryClient>> agents;
     private final Supplier<JsonNode> report;
-    private final Semaphore changes = new Semaphore(0);
+    private final Loop loop;
 
     /** The session ID, or empty if there is no session. */
     private String session = "";
@@ -74,56 +74,47 @@ public final class ReportPublisher implements Runnable {
 
     private long renewedAt;
     private JsonNode published = Json.mapper().createObjectNode();
-    private ObjectNode lastBounded = Json.mapper().createObjectNode();
-    private JsonNode lastReport = lastBounded;
+
     private byte[] written = {};
     private long publishedAt;
     private boolean failing;
 
     /**
-     * Creates a publisher. Call {@link #run} to start it.
+     * Creates a publisher. Call {@link #start} to start it.
      *
      * @param agents the agents, which are tried in order until one accepts the report
      * @param report supplies the current report
      */
     public ReportPublisher(
-            Path dataDir, Supplier<List<RegistryClient>> agents, Supplier<JsonNode> report) {
+            Path dataDir,
+            Supplier<List<RegistryClient>> agents,
+            Supplier<JsonNode> report,
+            Clock clock) {
+        this.loop = new Loop("report-publisher", clock, this::step);
         this.dataDir = dataDir;
         this.agents = agents;
         this.report = report;
     }
 
-    /**
-     * Publishes the report when it changes, at most once a second. An unchanged report is refreshed
-     * about once a minute. Runs until the thread is interrupted.
-     */
+    public void start() {
+        loop.start();
+    }
+
+    /** Publishes the report if it has changed. An unchanged one is refreshed once a minute. */
+    private Duration step(long now) throws InterruptedException {
+        return publish(now) ? PUBLISH_INTERVAL : RETRY_DELAY;
+    }
+
     @Override
-    public void run() {
-        try {
-            while (true) {
-                changes.drainPermits();
-                boolean succeeded = publish();
-                Thread.sleep(succeeded ? PUBLISH_INTERVAL : RETRY_DELAY);
-                if (succeeded) {
-                    long untilRenewal = renewedAt + RENEW_INTERVAL_NANOS - System.nanoTime();
-                    changes.tryAcquire(untilRenewal, TimeUnit.NANOSECONDS);
-                }
-            }
-        } catch (InterruptedException e) {
-            // The controller is stopping.
-        }
+    public void close() {
+        loop.close();
     }
 
-    /** Signals that the report has changed. Does not block, and may be called on any thread. */
-    public void onReportChanged() {
-        changes.release();
-    }
-
-    private boolean publish() throws InterruptedException {
+    private boolean publish(long now) throws InterruptedException {
         String error = "no agents are configured";
         for (RegistryClient agent : agents.get()) {
             try {
-                publish(agent);
+                publish(agent, now);
                 failing = false;
                 return true;
             } catch (IOException | UncheckedIOException e) {
@@ -137,7 +128,7 @@ public final class ReportPublisher implements Runnable {
         return false;
     }
 
-    private void publish(RegistryClient agent) throws IOException, InterruptedException {
+    private void publish(RegistryClient agent, long now) throws IOException, InterruptedException {
         if (session.isEmpty()) {
             session =
                     Json.tree(put(agent, "/v1/session/create", SESSION_REQUEST))
@@ -147,18 +138,18 @@ public final class ReportPublisher implements Runnable {
                 byte[] info = agent.get("/v1/session/info/" + session, REQUEST_TIMEOUT).body();
                 node = Json.tree(info).path(0).path("Node").asText();
             }
-            renewedAt = System.nanoTime();
+            renewedAt = now;
             published = Json.mapper().createObjectNode();
-        } else if (System.nanoTime() - renewedAt >= RENEW_INTERVAL_NANOS) {
+        } else if (now - renewedAt >= RENEW_INTERVAL_NANOS) {
             put(agent, "/v1/session/renew/" + session, new byte[0]);
-            renewedAt = System.nanoTime();
+            renewedAt = now;
             if (!Arrays.equals(agent.get(key() + "?raw", REQUEST_TIMEOUT).body(), written)) {
                 // Publish again, because a snapshot restore may have brought back an older report.
                 published = Json.mapper().createObjectNode();
             }
         }
-        ObjectNode current = boundedReport().put("node", node);
-        if (current.equals(published) && System.nanoTime() - publishedAt < REFRESH_INTERVAL_NANOS) {
+        ObjectNode current = bounded(report.get()).put("node", node);
+        if (current.equals(published) && now - publishedAt < REFRESH_INTERVAL_NANOS) {
             return;
         }
         written = Json.write(current.deepCopy().put("reportedAt", Instant.now().toString()));
@@ -175,21 +166,7 @@ public final class ReportPublisher implements Runnable {
                             + "and the write will be retried");
         }
         published = current;
-        publishedAt = System.nanoTime();
-    }
-
-    /**
-     * Returns the current report, truncated by {@link #bounded}. The truncated copy is cached until
-     * the report changes.
-     */
-    @SuppressWarnings("ReferenceEquality")
-    private ObjectNode boundedReport() {
-        JsonNode current = report.get();
-        if (current != lastReport) {
-            lastReport = current;
-            lastBounded = bounded(current);
-        }
-        return lastBounded;
+        publishedAt = now;
     }
 
     /**
@@ -251,8 +228,8 @@ public final class ReportPublisher implements Runnable {
     }
 
     /**
-     * Destroys the session to signal that no more reports will follow. Call this after {@link #run}
-     * has returned.
+     * Destroys the session to signal that no more reports will follow. Call this after {@link
+     * #close}.
      *
      * @param graceful true if {@code registry-haproxy} was asked to stop, and false if it failed.
      *     If true, the report is also deleted, so that the stopped process does not raise an alert.

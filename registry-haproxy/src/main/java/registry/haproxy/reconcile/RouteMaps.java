@@ -14,27 +14,27 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.FrontendConfig;
 import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
-import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.SlotChange;
+import registry.haproxy.runtime.Worker;
 
 /**
  * The routing tables of the shared frontends. Each frontend has one HAProxy map file, which maps a
  * host and path to a backend. HAProxy reads the file at startup. Later changes are applied through
  * the runtime API, so changing a route does not require a reload.
  *
- * @param files the entries of each map file, with keys as described in {@link Route#keys}
+ * @param files the entries of each map file, by path, with keys as described in {@link Route#keys}
  */
-public record RouteMaps(Map<Path, Map<String, String>> files) {
+public record RouteMaps(Map<String, Map<String, String>> files) {
     private static final Pattern EMPTY_REPLY = Pattern.compile("");
 
     public static RouteMaps of(ControllerConfig config) {
-        Map<Path, Map<String, String>> files = new LinkedHashMap<>();
+        Map<String, Map<String, String>> files = new LinkedHashMap<>();
         for (FrontendConfig frontend : config.frontends()) {
-            files.put(config.mapFile(frontend.key()), new TreeMap<>());
+            files.put(config.mapFile(frontend.key()).toString(), new TreeMap<>());
         }
         for (ServiceConfig service : config.services()) {
             for (Route route : service.routes()) {
-                Map<String, String> file = files.get(config.mapFile(route.frontend()));
+                Map<String, String> file = files.get(config.mapFile(route.frontend()).toString());
                 if (file != null) {
                     route.keys().forEach(key -> file.put(key, service.key()));
                 }
@@ -53,49 +53,57 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
         for (var file : files.entrySet()) {
             var text = new StringBuilder();
             file.getValue().forEach((key, backend) -> text.append(key + " " + backend + "\n"));
-            AtomicFile.write(file.getKey(), text.toString(), configFile);
+            AtomicFile.write(Path.of(file.getKey()), text.toString(), configFile);
         }
     }
 
     /**
-     * Returns the changes that bring the maps of the running HAProxy up to date. A route to a
-     * backend that is not in {@code backends} is deferred until a reload has added the backend.
+     * Returns these maps with the routes of {@code next}. A route to a backend that is not in
+     * {@code backends} keeps its current target until a reload has added that backend.
      */
-    public List<SlotChange> changes(RuntimeApi.Session session, Set<String> backends)
-            throws IOException {
+    RouteMaps updatedFrom(RouteMaps next, Set<String> backends) {
+        Map<String, Map<String, String>> updated = new LinkedHashMap<>();
+        files.forEach((file, current) -> {
+            Map<String, String> entries = new TreeMap<>();
+            next.files
+                    .getOrDefault(file, current)
+                    .forEach((key, backend) ->
+                            entries.compute(
+                                    key,
+                                    (_, _) ->
+                                            backends.contains(backend)
+                                                    ? backend
+                                                    : current.get(key)));
+            updated.put(file, entries);
+        });
+        return new RouteMaps(updated);
+    }
+
+    /** Returns the changes that bring the maps of a worker up to date. */
+    List<SlotChange> changes(Worker worker) {
         List<SlotChange> changes = new ArrayList<>();
-        for (var file : files.entrySet()) {
-            String reply = session.send("show map " + file.getKey());
-            if (reply.startsWith("Unknown map")) {
-                continue;
-            }
-            Map<String, String> actual = entries(reply);
-            file.getValue()
-                    .forEach((key, backend) -> {
+        new RouteMaps(worker.routes())
+                .updatedFrom(this, worker.servers().keySet())
+                .files
+                .forEach((file, wanted) -> {
+                    Map<String, String> actual =
+                            new TreeMap<>(worker.routes().getOrDefault(file, Map.of()));
+                    wanted.forEach((key, backend) -> {
                         String current = actual.remove(key);
-                        if (!backend.equals(current) && backends.contains(backend)) {
-                            String verb = current == null ? "add" : "set";
-                            changes.add(change(verb, file.getKey(), key + " " + backend));
+                        if (!backend.equals(current)) {
+                            changes.add(
+                                    change(
+                                            current == null ? "add" : "set",
+                                            file,
+                                            key + " " + backend));
                         }
                     });
-            actual.keySet().forEach(key -> changes.add(change("del", file.getKey(), key)));
-        }
+                    actual.keySet().forEach(key -> changes.add(change("del", file, key)));
+                });
         return changes;
     }
 
-    /** Parses the output of {@code show map}. Each line has a memory address, a key and a value. */
-    private static Map<String, String> entries(String reply) {
-        Map<String, String> entries = new TreeMap<>();
-        for (String line : reply.split("\n")) {
-            String[] fields = line.split(" ");
-            if (fields.length == 3) {
-                entries.put(fields[1], fields[2]);
-            }
-        }
-        return entries;
-    }
-
-    private static SlotChange change(String verb, Path file, String entry) {
+    private static SlotChange change(String verb, String file, String entry) {
         return new SlotChange(
                 "changed route: action=%s entry=\"%s\"".formatted(verb, entry),
                 List.of(new SlotChange.Command(verb + " map " + file + " " + entry, EMPTY_REPLY)));

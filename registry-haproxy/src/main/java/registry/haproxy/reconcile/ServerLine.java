@@ -1,6 +1,6 @@
 package registry.haproxy.reconcile;
 
-import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ControllerConfig.CheckType;
@@ -12,32 +12,23 @@ final class ServerLine {
     private ServerLine() {}
 
     /**
-     * Returns a {@code server} line without the options that all servers of the backend share. An
-     * empty {@code instance} produces a disabled placeholder.
+     * Returns a {@code server} line without the options that all servers of the backend share. A
+     * slot without an instance is a disabled placeholder.
      */
-    static String of(String name, int id, Optional<DesiredServer> instance) {
-        String server = "server " + name + " ";
-        if (instance.isEmpty()) {
-            return server + Endpoint.UNUSED + " id " + id + " disabled";
+    static String of(int number, @Nullable DesiredServer instance) {
+        String server = "server srv" + number + " ";
+        if (instance == null) {
+            return server + Endpoint.UNUSED + " id " + number + " disabled";
         }
         // A server line has no drain option, but a server with weight 0 also gets no new requests.
-        int weight = instance.get().draining() ? 0 : instance.get().weight();
-        return server + instance.get().endpoint() + " id " + id + " weight " + weight;
+        int weight = instance.draining() ? 0 : instance.weight();
+        return server + instance.endpoint() + " id " + number + " weight " + weight;
     }
 
-    /**
-     * Returns the options for passive health checks and TLS, followed by the service's {@code
-     * server_options} setting. Each option is preceded by a space.
-     */
+    /** Returns the TLS options and the {@code server_options}, each preceded by a space. */
     static String options(ServiceConfig service) {
-        String userOptions = service.serverOptions().isEmpty() ? "" : " " + service.serverOptions();
-        // If the service has both a backup service and a health check, mark a server as down at its
-        // first connection error, so that failover does not wait for the check to fail.
-        boolean usesPassiveChecks =
-                service.standby() != null && service.check().type() != CheckType.NONE;
-        String observe =
-                usesPassiveChecks ? " observe layer4 error-limit 1 on-error mark-down" : "";
-        return observe + tls(service) + userOptions;
+        return tls(service)
+                + (service.serverOptions().isEmpty() ? "" : " " + service.serverOptions());
     }
 
     private static String tls(ServiceConfig service) {

@@ -1,30 +1,20 @@
 package registry.haproxy.reconcile;
 
-import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.ControllerConfig.CheckType;
-import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.Slot;
-import registry.haproxy.runtime.SlotChange;
 
 /**
- * The last known check state of each instance, from which HAProxy's server state file is built.
+ * Builds HAProxy's server state files.
  *
  * <p>HAProxy matches saved state by server name, and a saved port overrides the configured one. The
  * output of {@code show servers state} is therefore not saved as it is. Each line is built for a
  * server of the generated configuration, from the state last seen at that server's address. The
  * format is described under {@code show servers state} in HAProxy's management guide, section 9.3.
- *
- * <p>Not thread-safe.
  */
 final class ServerStates {
     /**
@@ -43,109 +33,74 @@ final class ServerStates {
     private static final int RUNNING = 2;
     private static final int CHECK_CONFIGURED_AND_ENABLED = 0x06;
 
-    private Map<String, List<Slot>> lastKnown;
+    private ServerStates() {}
 
     /**
-     * Restores the last known state from the state file of an earlier run.
+     * Returns the state file for a reload, which preserves the check results.
      *
-     * @param saved the contents of that file. If they are empty or malformed, no state is known
-     *     initially.
+     * @param known the last known servers, by backend
      */
-    ServerStates(String saved) {
-        try {
-            lastKnown = Slot.parse(saved);
-        } catch (IOException e) {
-            lastKnown = Map.of();
-        }
-    }
-
-    /** Records the servers of the running HAProxy, by backend. */
-    void observe(Map<String, List<Slot>> servers) {
-        lastKnown = servers;
-    }
-
-    /**
-     * Returns the changes that mark a server as down if it failed its health check in the previous
-     * worker but is up in the new worker. The workers disagree if the check fails while HAProxy is
-     * already loading the new configuration, because the state file does not contain that failure.
-     */
-    static List<SlotChange> missedFailures(
-            ConfigRenderer renderer,
-            Map<String, List<Slot>> previous,
-            Map<String, List<Slot>> current) {
-        List<SlotChange> changes = new ArrayList<>();
-        for (ServiceConfig service : renderer.config().services()) {
-            if (service.check().type() == CheckType.NONE) {
-                continue;
-            }
-            Set<Endpoint> failed =
-                    previous.getOrDefault(service.key(), List.of()).stream()
-                            .filter(slot ->
-                                    slot.isInService() && !slot.isUp() && slot.hasFailedCheck())
-                            .map(Slot::endpoint)
-                            .collect(Collectors.toSet());
-            current.getOrDefault(service.key(), List.of()).stream()
-                    .filter(slot -> slot.isUp() && failed.contains(slot.endpoint()))
-                    .forEach(slot -> changes.add(SlotChange.markDown(service.key(), slot)));
-        }
-        return changes;
-    }
-
-    /**
-     * Returns the contents of the server state file for the given assignment of instances to slots.
-     */
-    String render(ConfigRenderer renderer, Map<String, List<Optional<DesiredServer>>> assignments) {
+    static String forReload(Structure structure, SlotLayout layout, Map<String, List<Slot>> known) {
         var out = new StringBuilder(HEADER);
-        for (ServiceConfig service : renderer.config().services()) {
-            CheckPolicy check = renderer.check(service);
-            Map<Endpoint, Slot> known = known(renderer, service);
-            List<Optional<DesiredServer>> slots =
-                    assignments.getOrDefault(service.key(), List.of());
-            boolean hasUsableServer =
-                    slots.stream()
-                            .flatMap(Optional::stream)
-                            .filter(instance -> !instance.draining())
-                            .map(instance -> known.get(instance.endpoint()))
-                            .anyMatch(slot -> slot != null && slot.isUp());
-            boolean startsDown = check.admission().waitsForCheck(hasUsableServer);
-            for (PlacedServer server : PlacedServer.of(service, slots)) {
-                if (server.instance().isEmpty()) {
-                    continue;
-                }
-                DesiredServer instance = server.instance().get();
-                Slot slot = known.get(instance.endpoint());
-                // Do not restore the down state of a server that has no health check, because the
-                // server would never come back up. A server with no known state needs a line in the
-                // state file only if it must start as down.
-                if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
-                    appendLine(
-                            out, service.key(), server, instance, slot, renderer.forbidsWarnings());
-                }
-            }
-        }
+        structure
+                .backends()
+                .forEach((key, backend) -> {
+                    Map<Endpoint, Slot> slots = new HashMap<>();
+                    known.getOrDefault(key, List.of()).stream()
+                            .filter(slot -> slot.isInService() && !slot.isReserve())
+                            .forEach(slot -> slots.put(slot.endpoint(), slot));
+                    boolean hasUsableServer =
+                            layout.of(key).values().stream()
+                                    .filter(instance -> !instance.draining())
+                                    .map(instance -> slots.get(instance.endpoint()))
+                                    .anyMatch(slot -> slot != null && slot.isUp());
+                    boolean startsDown = backend.check().admission().waitsForCheck(hasUsableServer);
+                    layout.forEach(
+                            backend,
+                            (number, instance) -> {
+                                Slot slot = slots.get(instance.endpoint());
+                                // Do not restore the down state of a server that has no health
+                                // check, because the
+                                // server would never come back up.
+                                if (slot == null
+                                        ? startsDown
+                                        : slot.isUp() || backend.check().isChecked()) {
+                                    appendLine(
+                                            out,
+                                            key,
+                                            number,
+                                            instance,
+                                            slot,
+                                            structure.forbidsWarnings());
+                                }
+                            });
+                });
         return out.toString();
     }
 
     /**
-     * Returns the last known state of the service's in-service servers, by address. For a renamed
-     * service, the state comes from its old backend.
+     * Returns the state file for a start. Earlier check results may be arbitrarily old by then, so
+     * every server with a protocol-level check starts as down.
      */
-    private Map<Endpoint, Slot> known(ConfigRenderer renderer, ServiceConfig service) {
-        List<Slot> slots = lastKnown.get(service.key());
-        if (slots == null) {
-            slots =
-                    renderer.config().services().stream()
-                            .filter(old -> old.removed() && old.service().equals(service.service()))
-                            .flatMap(old -> lastKnown.getOrDefault(old.key(), List.of()).stream())
-                            .toList();
-        }
-        Map<Endpoint, Slot> known = new HashMap<>();
-        for (Slot slot : slots) {
-            if (slot.isInService()) {
-                known.put(slot.endpoint(), slot);
-            }
-        }
-        return known;
+    static String forStart(Structure structure, SlotLayout layout) {
+        var out = new StringBuilder(HEADER);
+        structure
+                .backends()
+                .forEach((key, backend) -> {
+                    if (backend.check().checksProtocol()) {
+                        layout.forEach(
+                                backend,
+                                (number, instance) ->
+                                        appendLine(
+                                                out,
+                                                key,
+                                                number,
+                                                instance,
+                                                null,
+                                                structure.forbidsWarnings()));
+                    }
+                });
+        return out.toString();
     }
 
     /**
@@ -156,7 +111,7 @@ final class ServerStates {
     private static void appendLine(
             StringBuilder out,
             String backend,
-            PlacedServer server,
+            int number,
             DesiredServer instance,
             @Nullable Slot slot,
             boolean forbidsWarnings) {
@@ -182,8 +137,8 @@ final class ServerStates {
         Object[] fields = {
             slot == null ? 0 : slot.backendId(),
             backend,
-            server.id(),
-            server.name(),
+            number,
+            "srv" + number,
             instance.endpoint().addressText(),
             state,
             admin,

@@ -4,26 +4,22 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
-import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reconcile.CheckPolicy.Admission;
-import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.SlotChange;
-import registry.haproxy.runtime.Statistics;
 
 /**
  * The changes that make the servers of one backend match the desired instances.
@@ -33,6 +29,7 @@ import registry.haproxy.runtime.Statistics;
  *     additions} instead.
  * @param additions the changes that add or update servers
  * @param cleanups the changes that close remaining connections and free slots; applied last
+ * @param placed the instance that each slot has after the changes, by slot number
  * @param unplaced the instances for which there is no free slot
  */
 public record SlotPlan(
@@ -40,6 +37,7 @@ public record SlotPlan(
         List<SlotChange> removals,
         List<SlotChange> additions,
         List<SlotChange> cleanups,
+        Map<Integer, DesiredServer> placed,
         List<DesiredServer> unplaced) {
     // After a slot is taken out of service, it keeps its address for this long, unless another
     // instance needs the slot. If a flapping instance returns within that time, restoring it takes
@@ -47,64 +45,12 @@ public record SlotPlan(
     private static final long LINGER_SECONDS = 2;
 
     /**
-     * Returns a plan for each service whose backend is in {@code actual}. Services whose instances
-     * are not known yet are skipped, so their servers stay unchanged.
-     */
-    public static List<SlotPlan> all(
-            ConfigRenderer renderer,
-            DesiredState desired,
-            Map<String, List<Slot>> actual,
-            RuntimeApi.Session session) {
-        List<SlotPlan> plans = new ArrayList<>();
-        Predicate<Slot> isConnected = Statistics.isConnected(session);
-        // Deleting a server can crash HAProxy versions before 3.0.6, so on those versions the
-        // server is left in place until the next reload.
-        boolean canDelete = renderer.isAtLeast("3.0.6");
-        for (ServiceConfig service : renderer.config().services()) {
-            List<Slot> slots = actual.get(service.key());
-            if (slots == null) {
-                continue;
-            }
-            Set<Endpoint> up =
-                    slots.stream()
-                            .filter(slot -> slot.isInService() && slot.isUp())
-                            .map(Slot::endpoint)
-                            .collect(Collectors.toSet());
-            Optional<List<DesiredServer>> instances = desired.instances(service, up::contains);
-            if (instances.isEmpty()) {
-                continue;
-            }
-            String options = service.dynamic() ? renderer.addedOptions(service) : "";
-            Set<Endpoint> expired = desired.expired(service);
-            Admission admission = renderer.check(service).admission();
-            if (!renderer.canReuseSlots(service)) {
-                slots = withoutRetired(slots, instances.get(), isConnected);
-            }
-            SlotPlan plan =
-                    of(
-                            service,
-                            options,
-                            canDelete,
-                            admission,
-                            instances.get(),
-                            expired,
-                            slots,
-                            isConnected);
-            if (service.dynamic() && renderer.omitsDynamicCookie(service)) {
-                plan.additions.replaceAll(change -> change.withDynamicCookie(service.key()));
-            }
-            plans.add(plan);
-        }
-        return plans;
-    }
-
-    /**
      * Returns the slots that are not retired. A slot is retired if it is out of service, has no
      * connections, and still has the address of an instance that is no longer desired. Some
      * backends cannot reuse slots. Omitting their retired slots keeps the plan from freeing or
      * reassigning them.
      */
-    private static List<Slot> withoutRetired(
+    static List<Slot> withoutRetired(
             List<Slot> slots, List<DesiredServer> instances, Predicate<Slot> isConnected) {
         Set<Endpoint> desiredEndpoints =
                 instances.stream().map(DesiredServer::endpoint).collect(Collectors.toSet());
@@ -147,8 +93,6 @@ public record SlotPlan(
     /**
      * Computes the plan for one backend.
      *
-     * @param options the options for dynamic servers
-     * @param canDelete whether dynamic servers may be deleted
      * @param instances the desired instances, with distinct endpoints
      * @param expired the instances whose drain time has passed; their connections are closed
      * @param slots the servers as HAProxy currently reports them
@@ -157,8 +101,6 @@ public record SlotPlan(
      */
     static SlotPlan of(
             ServiceConfig service,
-            String options,
-            boolean canDelete,
             Admission admission,
             List<DesiredServer> instances,
             Set<Endpoint> expired,
@@ -173,15 +115,32 @@ public record SlotPlan(
                         new ArrayList<>(),
                         new ArrayList<>(),
                         new ArrayList<>(),
+                        new HashMap<>(),
                         new ArrayList<>());
         boolean hasUsableServer =
                 slots.stream().anyMatch(slot -> remainsUsable(slot, desiredByEndpoint));
         boolean waitsForCheck = admission.waitsForCheck(hasUsableServer);
-        boolean skipsCheck = admission == Admission.AFTER_CHECK_UNLESS_ALONE && !hasUsableServer;
+        // When the last usable server leaves, the servers that wait for their first check take
+        // over.
+        boolean skipsCheck =
+                admission == Admission.AFTER_CHECK_UNLESS_ALONE
+                        && !hasUsableServer
+                        && slots.stream().anyMatch(SlotPlan::isUsable);
+        // A server that must pass a check cannot take over yet, and its first check can be a whole
+        // interval away. The last usable servers stay until then, unless on_empty is "drop".
+        boolean keepsLast =
+                admission == Admission.AFTER_CHECK
+                        && !hasUsableServer
+                        && !service.onEmpty().isZero()
+                        && instances.stream()
+                                .filter(DesiredServer::takesRequests)
+                                .anyMatch(each ->
+                                        willBeChecked(existingSlots.get(each.endpoint()), slots));
         List<Slot> idle = new ArrayList<>();
         for (Slot slot : slots) {
             DesiredServer instance = desiredByEndpoint.get(slot.endpoint());
             if (instance != null && slot.equals(existingSlots.get(slot.endpoint()))) {
+                plan.placed.put(slot.id(), instance);
                 SlotChange change = SlotChange.serve(service.key(), slot, instance, waitsForCheck);
                 boolean isRemoval = slot.isInService() && !instance.takesRequests();
                 if (!change.commands().isEmpty()) {
@@ -190,6 +149,8 @@ public record SlotPlan(
                 if (skipsCheck && slot.isAwaitingCheck() && !instance.draining()) {
                     plan.additions.add(SlotChange.markUp(service.key(), slot));
                 }
+            } else if (keepsLast && isUsable(slot)) {
+                plan.placed.put(slot.id(), slot.toDesiredServer());
             } else if (slot.isInService()) {
                 plan.removals.add(SlotChange.disable(service.key(), slot));
                 if (service.singleWriter()) {
@@ -212,33 +173,21 @@ public record SlotPlan(
                                 slot.isUnused() ? Long.MIN_VALUE : -slot.sinceChange())
                         .thenComparing(Slot::hasFailedCheck));
         Queue<Slot> free = new ArrayDeque<>(idle);
-        Set<String> names = new HashSet<>();
-        slots.forEach(slot -> names.add(slot.name()));
-        int id = slots.stream().mapToInt(Slot::id).reduce(Slot.DYNAMIC_ID_BASE, Math::max);
         for (DesiredServer instance : desiredByEndpoint.values()) {
             if (existingSlots.containsKey(instance.endpoint())) {
                 continue;
             }
-            if (service.dynamic() ? slots.size() >= SlotLayout.MAX_SLOTS : free.isEmpty()) {
+            Slot slot = free.poll();
+            if (slot == null) {
                 plan.unplaced.add(instance);
-            } else if (service.dynamic()) {
-                String name = Slot.name(instance, names);
-                plan.additions.add(
-                        SlotChange.add(
-                                service.key(), name, ++id, instance, options, waitsForCheck));
             } else {
-                plan.additions.add(
-                        SlotChange.serve(service.key(), free.remove(), instance, waitsForCheck));
+                plan.placed.put(slot.id(), instance);
+                plan.additions.add(SlotChange.serve(service.key(), slot, instance, waitsForCheck));
             }
         }
         free.stream()
-                .filter(slot -> slot.sinceChange() >= LINGER_SECONDS)
-                .filter(slot -> service.dynamic() ? canDelete : !slot.isUnused())
-                .map(slot ->
-                        service.dynamic()
-                                ? SlotChange.delete(service.key(), slot)
-                                : SlotChange.free(service.key(), slot))
-                .forEach(plan.cleanups::add);
+                .filter(slot -> slot.sinceChange() >= LINGER_SECONDS && !slot.isUnused())
+                .forEach(slot -> plan.cleanups.add(SlotChange.free(service.key(), slot)));
         if (!plan.additions.isEmpty()
                 && !service.singleWriter()
                 && plan.unplaced.isEmpty()
@@ -254,12 +203,17 @@ public record SlotPlan(
     private static boolean remainsUsable(
             Slot slot, Map<Endpoint, DesiredServer> desiredByEndpoint) {
         DesiredServer instance = desiredByEndpoint.get(slot.endpoint());
-        return slot.isInService()
-                && slot.isUp()
-                && !slot.isDraining()
-                && slot.weight() > 0
-                && instance != null
-                && instance.takesRequests();
+        return isUsable(slot) && instance != null && instance.takesRequests();
+    }
+
+    private static boolean willBeChecked(@Nullable Slot existing, List<Slot> slots) {
+        return existing == null
+                ? slots.stream().anyMatch(Slot::isUnused)
+                : !existing.isInService() || existing.isAwaitingCheck();
+    }
+
+    private static boolean isUsable(Slot slot) {
+        return slot.isInService() && slot.isUp() && !slot.isDraining() && slot.weight() > 0;
     }
 
     /**

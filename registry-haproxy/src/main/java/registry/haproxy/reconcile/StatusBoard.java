@@ -14,7 +14,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 import registry.haproxy.catalog.DesiredServer;
-import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
@@ -29,13 +29,13 @@ import registry.haproxy.runtime.Slot;
  * data directory. The metrics, the {@code status} command and the report in the KV store are
  * derived from it. Its main fields are described in {@code docs/reference/haproxy.md}.
  *
- * <p>Only the reconciler thread may use this class, except where noted.
+ * <p>Only the {@link StatusMonitor} may use this class, except where noted.
  */
 public final class StatusBoard {
     private static final String FILE = "status.json";
 
     private final Path file;
-    private volatile Runnable listener = () -> {};
+
     private final ObjectNode state =
             Json.mapper()
                     .createObjectNode()
@@ -78,11 +78,6 @@ public final class StatusBoard {
         return hadProblem;
     }
 
-    /** Counts a change made through the runtime API. */
-    void recordChange() {
-        state.put("changes", state.path("changes").asLong() + 1);
-    }
-
     /** Records the expiration times of the certificates that have expired or will expire soon. */
     void setExpiringCertificates(Map<String, Instant> certificates) {
         ObjectNode expirations = state.putObject("expiringCertificates");
@@ -100,46 +95,28 @@ public final class StatusBoard {
         return latest;
     }
 
-    /** Sets the listener that runs after each change of {@link #latest}. It must not block. */
-    public void onChange(Runnable listener) {
-        this.listener = listener;
-    }
-
-    /**
-     * Updates the report, and returns whether it has changed.
-     *
-     * @param actual the servers of each backend, as HAProxy last reported them
-     */
-    boolean update(
-            ControllerConfig config,
-            DesiredState desired,
-            Map<String, List<Slot>> actual,
-            ErrorRateTracker errorRates,
-            Reloader reloader,
-            long desiredVersion,
-            long loaded,
-            boolean inSync) {
-        if (reloader.reloads() != state.path("reloads").asLong()) {
+    /** Updates the report, and returns whether it has changed. */
+    boolean update(PassResult pass, boolean inSync, ErrorRateTracker errorRates) {
+        ControllerConfig config = pass.renderer().config();
+        if (pass.reloads() != state.path("reloads").asLong()) {
             state.put("lastReloadAt", Instant.now().toString());
         }
-        state.put("inSync", inSync)
-                .put("desiredVersion", desiredVersion)
-                .put("loadedVersion", loaded)
-                .put("reloads", reloader.reloads())
+        state.put("changes", pass.changes())
+                .put("inSync", inSync)
+                .put("desiredVersion", pass.target() == null ? 0 : pass.target().version())
+                .put("loadedVersion", pass.worker() == null ? 0 : pass.worker().version())
+                .put("reloads", pass.reloads())
                 .put("statsPage", config.haproxy().statsPage());
         state.set("unpublishedServices", Json.mapper().valueToTree(config.unpublishedServices()));
         Map<String, ServiceConfig> byKey = new HashMap<>();
-        config.services().forEach(service -> byKey.put(service.key(), service));
+        pass.services().forEach(view -> byKey.put(view.service().key(), view.service()));
         ArrayNode services = state.putArray("services");
-        for (ServiceConfig service : config.services()) {
-            if (service.removed()) {
-                continue;
-            }
-            List<Slot> slots = actual.getOrDefault(service.key(), List.of());
-            ObjectNode row = of(service, desired.view(service), slots, errorRates);
+        for (View view : pass.services()) {
+            ServiceConfig service = view.service();
+            ObjectNode row = of(view, pass.slots(service.key()), errorRates);
             row.set("routes", routes(config, service));
             ServiceConfig last = service;
-            while (last.standby() != null && !hasServerUp(actual, last.standby())) {
+            while (last.standby() != null && !hasServerUp(pass.slots(last.standby()))) {
                 last = Objects.requireNonNull(byKey.get(last.standby()));
             }
             services.add(row.put("backup", row.get("up").asInt() == 0 ? last.backup() : null));
@@ -148,11 +125,11 @@ public final class StatusBoard {
             return false;
         }
         latest = state.deepCopy();
-        listener.run();
+
         return true;
     }
 
-    /** Writes the latest report to the data directory. May be called from any thread. */
+    /** Writes the latest report to the data directory. */
     void save() throws IOException {
         AtomicFile.write(file, Json.writePretty(latest));
     }
@@ -188,9 +165,8 @@ public final class StatusBoard {
         return route;
     }
 
-    private static boolean hasServerUp(Map<String, List<Slot>> actual, String key) {
-        return actual.getOrDefault(key, List.of()).stream()
-                .anyMatch(slot -> slot.isInService() && slot.isUp());
+    private static boolean hasServerUp(List<Slot> slots) {
+        return slots.stream().anyMatch(slot -> slot.isInService() && slot.isUp());
     }
 
     /**
@@ -199,11 +175,8 @@ public final class StatusBoard {
      *
      * @param slots the servers of the service's backend, as HAProxy last reported them
      */
-    static ObjectNode of(
-            ServiceConfig service,
-            DesiredState.View view,
-            List<Slot> slots,
-            ErrorRateTracker errorRates) {
+    static ObjectNode of(View view, List<Slot> slots, ErrorRateTracker errorRates) {
+        ServiceConfig service = view.service();
         Map<Endpoint, Slot> serving = new HashMap<>();
         slots.stream()
                 .filter(Slot::isInService)
@@ -215,6 +188,9 @@ public final class StatusBoard {
         row.put("skipped", view.skipped().size()).put("stale", view.stale());
         row.put("lastResponseAt", Objects.toString(view.lastResponseAt(), null))
                 .put("error", view.error());
+        if (!view.unresolved().isEmpty()) {
+            row.set("unresolvedHosts", Json.mapper().valueToTree(view.unresolved()));
+        }
         row.put("failedPercent", errorRates.failedPercent(service.key()));
         ArrayNode failingServers = row.putArray("failingServers");
         ArrayNode differences = row.putArray("differences");

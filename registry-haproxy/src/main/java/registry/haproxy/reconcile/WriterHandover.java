@@ -21,9 +21,9 @@ import registry.haproxy.runtime.SlotChange;
  * <ol>
  *   <li>{@link SlotPlan} puts the old writer into maintenance and closes its connections in the
  *       current worker.
- *   <li>The configuration file is rewritten. It now contains neither instance, because {@link
- *       SlotLayout} lists a writer only while it is in service. A reload therefore cannot restore
- *       the old writer or enable the new one.
+ *   <li>The configuration file is rewritten. It now contains neither instance, because {@link Plan}
+ *       lists a writer only while it is in service. A reload therefore cannot restore the old
+ *       writer or enable the new one.
  *   <li>The connections in the old workers are closed. This requires the master socket; without it,
  *       they stay open.
  *   <li>When a later pass finds no connection in any worker, it puts the new writer into service.
@@ -53,6 +53,7 @@ final class WriterHandover {
                                         plan.removals(),
                                         List.of(),
                                         plan.cleanups(),
+                                        plan.placed(),
                                         plan.unplaced())
                                 : plan)
                 .toList();

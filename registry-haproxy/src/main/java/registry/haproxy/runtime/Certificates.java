@@ -36,9 +36,9 @@ public final class Certificates {
      *
      * @param configText the HAProxy configuration
      */
-    public static boolean haveChanged(String configText, RuntimeApi.Session session)
+    public static boolean haveChanged(String configText, RuntimeApi.Session session, Instant now)
             throws IOException {
-        Instant loaded = Instant.now().minusSeconds(session.info("Uptime_sec") + 1);
+        Instant loaded = now.minusSeconds(session.info("Uptime_sec") + 1);
         return Stream.concat(
                         session.send("show ssl cert").lines(),
                         FILE_OPTION.matcher(configText).results().map(match -> match.group(1)))

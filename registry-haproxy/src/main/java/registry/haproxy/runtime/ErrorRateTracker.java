@@ -36,53 +36,15 @@ public final class ErrorRateTracker {
     private final Map<String, Map<String, List<Sample>>> samples = new HashMap<>();
 
     /**
-     * The sum of the request and error counters of all backends at the last sample, or -1 before
-     * the first sample.
-     */
-    private long total = -1;
-
-    private long totalChangedAt;
-
-    /**
      * Samples HAProxy's counters. Call this about once a second.
      *
-     * @param now the current {@link System#nanoTime} value
+     * @param now the current time in nanoseconds
      */
     public void sample(RuntimeApi.Session session, long now) throws IOException {
-        if (hasRecentTraffic(session, now)) {
-            readCounts(session, now);
-            return;
-        }
-        // There has been no recent traffic, so the counters cannot have changed. Reuse their last
-        // values, because reading the statistics of every server is expensive.
-        for (Map<String, List<Sample>> backend : samples.values()) {
-            for (List<Sample> window : backend.values()) {
-                Sample last = window.getLast();
-                window.clear();
-                window.add(new Sample(now, last.requests(), last.responses(), last.errors()));
-            }
-        }
-    }
-
-    private boolean hasRecentTraffic(RuntimeApi.Session session, long now) throws IOException {
-        long sum = 0;
-        for (Map<String, String> row : Statistics.rows(session, -1, BACKENDS)) {
-            sum += Statistics.count(row, "stot") + Statistics.errors(row);
-        }
-        if (sum != total) {
-            total = sum;
-            totalChangedAt = now;
-        }
-        return now - totalChangedAt <= WINDOW_NANOS;
-    }
-
-    private void readCounts(RuntimeApi.Session session, long now) throws IOException {
-        for (Map<String, String> row : Statistics.rows(session, -1, BACKENDS | SERVERS)) {
+        // Skip servers in maintenance, which include the many unused slots.
+        String arguments = "-1 " + (BACKENDS | SERVERS) + " -1 no-maint";
+        for (Map<String, String> row : Statistics.rows(session, arguments)) {
             String name = row.getOrDefault("svname", "");
-            // Skip servers in maintenance, which include the many unused slots.
-            if (row.getOrDefault("status", "").startsWith("MAINT")) {
-                continue;
-            }
             long requests = Statistics.count(row, "stot");
             boolean http = !row.getOrDefault("req_tot", "").isEmpty();
             // For an HTTP backend, count only the 5xx responses that clients received. A failed

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.HostEnvironment;
+import registry.common.task.Clock;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
@@ -51,7 +52,7 @@ public final class HaproxyProcess implements AutoCloseable {
     private boolean hasRun;
 
     @GuardedBy("this")
-    private long startedAt = System.nanoTime() - MIN_RESTART_INTERVAL.toNanos();
+    private long startedAt = Clock.SYSTEM.nanos() - MIN_RESTART_INTERVAL.toNanos();
 
     public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output)
             throws IOException {
@@ -81,7 +82,7 @@ public final class HaproxyProcess implements AutoCloseable {
             handle = null;
             LOG.warn("HAProxy exited: pid={}", running.pid());
         }
-        if (System.nanoTime() - startedAt < MIN_RESTART_INTERVAL.toNanos()) {
+        if (Clock.SYSTEM.nanos() - startedAt < MIN_RESTART_INTERVAL.toNanos()) {
             return;
         }
         Optional<ProcessHandle> found = findRunningMaster();
@@ -107,7 +108,7 @@ public final class HaproxyProcess implements AutoCloseable {
                         .redirectError(output)
                         .start();
         handle = process.toHandle();
-        startedAt = System.nanoTime();
+        startedAt = Clock.SYSTEM.nanos();
         hasRun = true;
         LOG.info(
                 "started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
  */
 public final class HaproxyVersion {
     /** The oldest supported version. */
-    public static final Version MIN_SUPPORTED = Version.parse("2.4");
+    public static final Version MIN_SUPPORTED = Version.parse("2.6");
 
     private static final Pattern VERSION_PATTERN =
             Pattern.compile("(?i)version:? (\\d+(\\.\\d+)+)");

@@ -23,9 +23,6 @@ public record MasterCli(Session socket) {
     private static final Pattern ROW =
             Pattern.compile("(\\d+)\\s+(master|worker)\\s+\\S+(?: \\[failed: (\\d+)\\])?.*");
 
-    // The master responds immediately unless it is loading a configuration.
-    private static final Duration READ_TIMEOUT = Duration.ofSeconds(1);
-
     /**
      * The output of {@code show proc}.
      *
@@ -56,10 +53,10 @@ public record MasterCli(Session socket) {
     }
 
     /** Returns a client for the master socket, or null if {@code socket} is null. */
-    public static @Nullable MasterCli of(@Nullable Path socket) {
+    public static @Nullable MasterCli of(@Nullable Path socket, Duration readTimeout) {
         return socket == null
                 ? null
-                : new MasterCli(new UnixRuntimeApi(socket, READ_TIMEOUT)::sendOnce);
+                : new MasterCli(new UnixRuntimeApi(socket, readTimeout)::sendOnce);
     }
 
     public Processes processes() throws IOException {
@@ -101,9 +98,14 @@ public record MasterCli(Session socket) {
      * only to its log. If no error is available, returns a message that refers the user to that
      * log.
      */
-    public String loadError() throws IOException {
-        return socket.send("show startup-logs")
-                .lines()
+    public String loadError() {
+        String log;
+        try {
+            log = socket.send("show startup-logs");
+        } catch (IOException e) {
+            log = "";
+        }
+        return log.lines()
                 .filter(line -> line.startsWith("[ALERT]"))
                 .map(line -> line.replaceFirst("^[^:]*: ", ""))
                 .findFirst()

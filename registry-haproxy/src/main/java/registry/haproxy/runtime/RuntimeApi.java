@@ -22,7 +22,12 @@ public interface RuntimeApi {
 
         /** Returns a numeric field of {@code show info}, or 0 if the field is missing. */
         default long info(String name) throws IOException {
-            String info = "\n" + send("show info") + "\n";
+            return field(send("show info"), name);
+        }
+
+        /** Returns a field like {@link #info}, from a reply that was already received. */
+        static long field(String reply, String name) {
+            String info = "\n" + reply + "\n";
             String label = "\n" + name + ": ";
             int start = info.indexOf(label) + label.length();
             return start < label.length()

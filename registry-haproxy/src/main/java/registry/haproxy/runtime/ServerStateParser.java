@@ -2,13 +2,11 @@ package registry.haproxy.runtime;
 
 import java.io.IOException;
 import java.net.InetAddress;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.LogSanitizer;
@@ -17,15 +15,7 @@ import registry.haproxy.config.LogSanitizer;
  * Parses the output of {@code show servers state}. The parser may process thousands of rows several
  * times a second, so it reads fields in place instead of splitting the rows into strings.
  */
-public final class ServerStateParser {
-    /** The columns that change with time or with every check, even for a stable server. */
-    private static final Set<String> VOLATILE_COLUMNS =
-            Set.of(
-                    "srv_time_since_last_change",
-                    "srv_check_result",
-                    "srv_check_state",
-                    "srv_agent_state");
-
+final class ServerStateParser {
     private final String reply;
     private final Map<String, Integer> columns = new HashMap<>();
     private final Map<String, InetAddress> addresses = new HashMap<>();
@@ -43,33 +33,6 @@ public final class ServerStateParser {
 
     static Map<String, List<Slot>> parse(String reply, Predicate<Slot> filter) throws IOException {
         return new ServerStateParser(reply).parse(filter);
-    }
-
-    /**
-     * Returns a hash of the server rows in a reply, excluding the columns that change even for a
-     * stable server. Comparing hashes detects a change much more cheaply than parsing. Returns 0 if
-     * the reply has no complete header line.
-     */
-    public static long fingerprint(String reply) {
-        int header = reply.indexOf("# ");
-        int rows = reply.indexOf('\n', header + 1);
-        if (header < 0 || rows < 0) {
-            return 0;
-        }
-        String[] names = reply.substring(header + 2, rows).split(" ");
-        long ignored = 0;
-        for (int field = 0; field < names.length; field++) {
-            ignored |= VOLATILE_COLUMNS.contains(names[field]) ? 1L << field : 0;
-        }
-        long hash = 0;
-        long field = 1;
-        for (byte c : reply.substring(rows).getBytes(StandardCharsets.ISO_8859_1)) {
-            if ((field & ignored) == 0) {
-                hash = 1_000_003 * hash + c;
-            }
-            field = c > ' ' ? field : c == ' ' ? field << 1 : 1;
-        }
-        return hash;
     }
 
     private Map<String, List<Slot>> parse(Predicate<Slot> filter) throws IOException {

@@ -7,14 +7,14 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.catalog.ServerWeights.Health;
 
 /**
  * A server of a backend, as reported by {@code show servers state}.
  *
  * @param backendId the numeric ID of the backend. The name alone is ambiguous, because a frontend
  *     may have the same name.
- * @param id the server ID; preallocated slots start at 1, and dynamic servers are above {@link
- *     #DYNAMIC_ID_BASE}
+ * @param id the server ID, which for a regular slot is its number
  * @param admin the {@code srv_admin_state} bit mask
  * @param operational the {@code srv_op_state} value; 0 means down
  * @param sinceChange the seconds since the last state change
@@ -32,11 +32,7 @@ public record Slot(
         long sinceChange,
         int checkStatus,
         int agent) {
-    /**
-     * The offset that is added to the IDs of dynamic servers, so that they do not collide with the
-     * IDs of user-defined servers.
-     */
-    public static final int DYNAMIC_ID_BASE = 65_536;
+    public static final String RESERVE_NAME = "srv0";
 
     // These are bits of srv_admin_state. CMAINT (4) is ignored, because it stays set on a server
     // that was configured as "disabled".
@@ -47,18 +43,27 @@ public record Slot(
     // These are bits of srv_agent_state.
     private static final int AGENT_CONFIGURED = 0x02;
     private static final int AGENT_ENABLED = 0x04;
-    // These are L4TOUT, L6TOUT and L7TOUT in HAProxy's enum healthcheck_status.
-    private static final Set<Integer> TIMEOUT_STATUSES = Set.of(7, 10, 12);
     // These check statuses mean that the check has passed or has not run yet. They are UNKNOWN,
     // INI, L4OK, L6OK, L7OKD and PROCOK in HAProxy's enum healthcheck_status.
     private static final Set<Integer> NOT_FAILED = Set.of(0, 1, 6, 9, 15, 20);
     // This is the srv_op_state value SRV_ST_STARTING.
     private static final int STARTING = 1;
-    private static final Pattern SLOT_NAME = Pattern.compile("srv[1-9][0-9]{0,4}");
+    private static final Pattern SLOT_NAME = Pattern.compile("srv[0-9]{1,5}");
 
-    /** Returns whether the server is down because its health check timed out. */
-    public boolean hasTimedOut() {
-        return !isUp() && !isUnused() && TIMEOUT_STATUSES.contains(checkStatus);
+    /**
+     * Returns whether this is the backup slot of a traffic split. It holds an instance of a subset
+     * with 0 percent, which serves from the moment that all others fail until the next pass.
+     */
+    public boolean isReserve() {
+        return name.equals(RESERVE_NAME);
+    }
+
+    /** Returns the health of a server that is in service. */
+    public Health health() {
+        if (isUp()) {
+            return Health.UP;
+        }
+        return isAwaitingCheck() ? Health.PENDING : Health.FAILED;
     }
 
     /**
@@ -127,19 +132,6 @@ public record Slot(
     }
 
     /**
-     * Returns a valid HAProxy server name of the form {@code node:id} for an instance, and adds it
-     * to {@code usedNames}. A numeric suffix is appended if the name is already in use.
-     */
-    public static String name(DesiredServer instance, Set<String> usedNames) {
-        String name = instance.name().replaceFirst("/", ":").replaceAll("[^A-Za-z0-9_.:-]", "_");
-        String candidate = name;
-        for (int number = 2; !usedNames.add(candidate); number++) {
-            candidate = name + "." + number;
-        }
-        return candidate;
-    }
-
-    /**
      * Converts this server to a desired server with the same address, weight and drain state. The
      * result is used to leave HAProxy unchanged while the service's instances are unknown.
      */
@@ -167,7 +159,7 @@ public record Slot(
         return ServerStateParser.parse(reply, _ -> true);
     }
 
-    private boolean isManaged() {
-        return id >= DYNAMIC_ID_BASE || SLOT_NAME.matcher(name).matches();
+    boolean isManaged() {
+        return SLOT_NAME.matcher(name).matches();
     }
 }

@@ -18,10 +18,6 @@ import registry.haproxy.config.LogSanitizer;
  */
 public record SlotChange(String description, List<Command> commands) {
     private static final Pattern EMPTY_REPLY = Pattern.compile("");
-    private static final Pattern ADDED_REPLY = Pattern.compile("New server registered\\.");
-    private static final Pattern DELETED_REPLY =
-            Pattern.compile(
-                    "Server deleted\\.|Server still has connections attached to it, cannot remove it\\.");
 
     public record Command(String text, Pattern success) {}
 
@@ -71,8 +67,8 @@ public record SlotChange(String description, List<Command> commands) {
         if (slot.weight() != desired.weight() && !desired.draining() && !slot.hasAgent()) {
             commands.add(set(server, "weight " + desired.weight()));
         }
-        boolean leavesDrain = slot.isDraining() && !desired.draining() && !slot.isAgentEnabled();
-        if (waitsForCheck && (!slot.isInService() || leavesDrain)) {
+        // A server that was only draining has kept running its checks.
+        if (waitsForCheck && !slot.isInService()) {
             commands.addAll(enterDown(server));
         }
         boolean agentControlled = slot.hasAgent() && !desired.draining();
@@ -86,63 +82,6 @@ public record SlotChange(String description, List<Command> commands) {
                 " instance=%s weight=%d draining=%b"
                         .formatted(desired.name(), desired.weight(), desired.draining());
         return new SlotChange(describe(action, server, desired.endpoint()) + details, commands);
-    }
-
-    /**
-     * Returns a change that adds a dynamic server. All options must be explicit, because HAProxy
-     * does not apply {@code default-server} to dynamic servers. The server is enabled by separate
-     * commands, because HAProxy never sends traffic to a server that is added with the {@code
-     * enabled} option.
-     *
-     * @param name the server name, without the backend
-     * @param options the server options, each preceded by a space
-     * @param waitsForCheck whether the server stays down until its check passes
-     */
-    public static SlotChange add(
-            String backend,
-            String name,
-            int id,
-            DesiredServer desired,
-            String options,
-            boolean waitsForCheck) {
-        String server = backend + "/" + name;
-        List<Command> commands = new ArrayList<>();
-        String add =
-                "add server %s %s id %d weight %d%s"
-                        .formatted(server, desired.endpoint(), id, desired.weight(), options);
-        commands.add(new Command(add, ADDED_REPLY));
-        if (options.matches(".* check( .*)?")) {
-            commands.add(new Command("enable health " + server, EMPTY_REPLY));
-        }
-        if (waitsForCheck) {
-            commands.addAll(enterDown(server));
-        }
-        if (options.contains(" agent-check")) {
-            commands.add(new Command("enable agent " + server, EMPTY_REPLY));
-        }
-        commands.add(set(server, desired.draining() ? "state drain" : "state ready"));
-        return new SlotChange(
-                describe("added server", server, desired.endpoint())
-                        + " instance="
-                        + desired.name(),
-                commands);
-    }
-
-    /**
-     * Returns a copy of this change with an extra command after each {@code add server}. The extra
-     * command generates the new server's dynamic cookie.
-     */
-    public SlotChange withDynamicCookie(String backend) {
-        List<Command> extended = new ArrayList<>();
-        for (Command command : commands) {
-            extended.add(command);
-            if (command.text().startsWith("add server ")) {
-                // This command makes HAProxy recompute the dynamic cookies of all servers in the
-                // backend, including the new one.
-                extended.add(new Command("enable dynamic-cookie backend " + backend, EMPTY_REPLY));
-            }
-        }
-        return new SlotChange(description, extended);
     }
 
     /** Returns a change that takes a server out of load balancing until its check passes. */
@@ -169,18 +108,6 @@ public record SlotChange(String description, List<Command> commands) {
      */
     private static List<Command> enterDown(String server) {
         return List.of(set(server, "state drain"), set(server, "health down"));
-    }
-
-    /**
-     * Returns a change that deletes a server, which must be in maintenance mode. If the server
-     * still has connections, the change succeeds without effect and the reconciler retries it
-     * later.
-     */
-    public static SlotChange delete(String backend, Slot slot) {
-        String server = server(backend, slot);
-        return new SlotChange(
-                "requested server deletion: server=" + server,
-                List.of(new Command("del server " + server, DELETED_REPLY)));
     }
 
     /**

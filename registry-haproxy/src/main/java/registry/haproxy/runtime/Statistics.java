@@ -1,14 +1,12 @@
 package registry.haproxy.runtime;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
@@ -31,7 +29,7 @@ public final class Statistics {
      */
     public static List<String> closedFrontends(Session session) throws IOException {
         List<String> closed = new ArrayList<>();
-        for (Map<String, String> row : rows(session, -1, FRONTENDS)) {
+        for (Map<String, String> row : rows(session, "-1 " + FRONTENDS + " -1")) {
             String name = row.getOrDefault("pxname", "");
             String status = row.getOrDefault("status", "");
             long limit = count(row, "slim");
@@ -48,30 +46,15 @@ public final class Statistics {
         return closed;
     }
 
-    /**
-     * Returns a predicate that tests whether a server has connections. It queries HAProxy at most
-     * once for each backend, and throws {@link UncheckedIOException} if the query fails.
-     */
-    public static Predicate<Slot> isConnected(Session session) {
-        Map<Integer, Set<String>> connected = new HashMap<>();
-        return slot ->
-                connected
-                        .computeIfAbsent(slot.backendId(), backend -> connected(session, backend))
-                        .contains(slot.name());
-    }
-
-    private static Set<String> connected(Session session, int backendId) {
-        try {
-            Set<String> servers = new HashSet<>();
-            for (Map<String, String> row : rows(session, backendId, SERVERS)) {
-                if (count(row, "scur") > 0) {
-                    servers.add(row.getOrDefault("svname", ""));
-                }
+    /** Returns the names of a backend's servers that have connections. */
+    static Set<String> connected(Session session, int backendId) throws IOException {
+        Set<String> servers = new HashSet<>();
+        for (Map<String, String> row : rows(session, backendId + " " + SERVERS + " -1")) {
+            if (count(row, "scur") > 0) {
+                servers.add(row.getOrDefault("svname", ""));
             }
-            return servers;
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
+        return servers;
     }
 
     /**
@@ -79,12 +62,12 @@ public final class Statistics {
      * thousands of rows with about a hundred columns each, so rows are parsed lazily and contain
      * only {@link #COLUMNS}.
      *
-     * @param backendId the ID of a backend, or -1 for all proxies
-     * @param types a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link #SERVERS}
+     * @param arguments the proxy ID, a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link
+     *     #SERVERS}, the server ID, and any options. An ID of -1 selects all.
      */
-    static Iterable<Map<String, String>> rows(Session session, int backendId, int types)
+    static Iterable<Map<String, String>> rows(Session session, String arguments)
             throws IOException {
-        String reply = session.send("show stat %d %d -1".formatted(backendId, types));
+        String reply = session.send("show stat " + arguments);
         String[] columns = reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(",");
         int[] selected =
                 IntStream.range(0, columns.length)

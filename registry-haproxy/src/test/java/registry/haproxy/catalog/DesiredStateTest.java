@@ -7,16 +7,13 @@ import java.net.InetAddress;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.ZoneId;
-import java.time.ZoneOffset;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.common.task.VirtualClock;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
@@ -25,7 +22,7 @@ class DesiredStateTest {
     private static final HealthResponse NONE =
             new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), List.of());
     @TempDir private Path directory;
-    private final ManualClock clock = new ManualClock();
+    private final VirtualClock clock = new VirtualClock();
 
     private static ServiceConfig service(String extraSettings) {
         return service("web", extraSettings);
@@ -70,7 +67,7 @@ class DesiredStateTest {
         DesiredState state = open();
         state.applyResponse(service(""), passing(1), 7);
         state.applyResponse(service(""), failing(1, 2), 7);
-        clock.now = clock.now.plusSeconds(100);
+        clock.advance(Duration.ofSeconds(100));
         assertThat(state.instances(service(""))).contains(passing(1).instances());
         assertThat(state.view(service("")).stale()).isTrue();
         assertThat(state.instances(service("on_empty: drop"))).contains(List.of());
@@ -82,10 +79,10 @@ class DesiredStateTest {
         DesiredState state = open();
         state.applyResponse(service, draining(1), 7);
         state.applyResponse(service, failing(1), 7);
-        clock.now = clock.now.plusSeconds(29);
+        clock.advance(Duration.ofSeconds(29));
         assertThat(state.instances(service)).contains(draining(1).instances());
         state.save();
-        clock.now = clock.now.plusSeconds(2);
+        clock.advance(Duration.ofSeconds(2));
         assertThat(state.instances(service)).contains(List.of());
         assertThat(open().instances(service)).contains(List.of());
     }
@@ -96,7 +93,7 @@ class DesiredStateTest {
         assertThat(state.applyResponse(service(""), draining(1), 7)).containsExactly("web");
         assertThat(state.applyResponse(service(""), draining(1), 7)).isEmpty();
         assertThat(state.applyResponse(service(""), draining(2), 7)).containsExactly("web");
-        clock.now = clock.now.plusSeconds(6);
+        clock.advance(Duration.ofSeconds(6));
         assertThat(state.applyResponse(service(""), NONE, 7)).isEmpty();
         assertThat(state.applyResponse(service(""), draining(2), 7)).isEmpty();
     }
@@ -172,12 +169,12 @@ class DesiredStateTest {
         state.applyResponse(service, draining(1), 7);
         assertThat(state.instances(service).orElseThrow()).hasSize(1);
         state.save();
-        clock.now = clock.now.plusSeconds(9);
+        clock.advance(Duration.ofSeconds(9));
         assertThat(open().instances(service).orElseThrow()).hasSize(1);
-        clock.now = clock.now.plusSeconds(1);
+        clock.advance(Duration.ofSeconds(1));
         assertThat(open().instances(service)).contains(List.of());
         assertThat(state.instances(service)).contains(List.of());
-        assertThat(state.expired(service)).hasSize(1);
+        assertThat(state.view(service).expired()).hasSize(1);
         assertThat(state.view(service).stale()).isFalse();
         // Leaving maintenance and entering it again restarts the drain time.
         state.applyResponse(service, passing(1), 7);
@@ -203,12 +200,12 @@ class DesiredStateTest {
                         passing(3).instances().getFirst());
         state.applyResponse(
                 service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
-        clock.now = clock.now.plusSeconds(11);
+        clock.advance(Duration.ofSeconds(11));
         state.applyResponse(
                 service,
                 new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()),
                 7);
-        clock.now = clock.now.plusSeconds(11);
+        clock.advance(Duration.ofSeconds(11));
         state.applyResponse(service, passing(2), 7);
         assertThat(state.instances(service)).contains(passing(2).instances());
         state.applyResponse(service, NONE, 7);
@@ -233,10 +230,10 @@ class DesiredStateTest {
         state.applyResponse(service(""), NONE, 8);
         state.save();
         assertThat(open().instances(service(""))).contains(List.of());
-        clock.now = clock.now.plusSeconds(3);
+        clock.advance(Duration.ofSeconds(3));
         assertThat(state.instances(service(""))).contains(List.of());
         // Weeks later, the registry is restored from a snapshot.
-        clock.now = clock.now.plusSeconds(2_000_000);
+        clock.advance(Duration.ofSeconds(2_000_000));
         state.applyResponse(service(""), NONE, 3);
         assertThat(state.instances(service(""))).contains(List.of());
     }
@@ -263,18 +260,18 @@ class DesiredStateTest {
         state.save();
         state = open();
         state.applyResponse(service(""), NONE, 1);
-        clock.now = clock.now.plusSeconds(1000);
+        clock.advance(Duration.ofSeconds(1000));
         state.applyResponse(service(""), NONE, 9);
         assertThat(state.instances(service(""))).contains(passing(1).instances());
         state.save();
         state = open();
         state.applyResponse(service(""), NONE, 10);
         state.applyResponse(service(""), failing(2), 11);
-        clock.now = clock.now.plusSeconds(1000);
+        clock.advance(Duration.ofSeconds(1000));
         assertThat(state.instances(service(""))).contains(passing(1).instances());
         state.applyResponse(service(""), passing(2), 12);
         state.applyResponse(service(""), NONE, 13);
-        clock.now = clock.now.plusSeconds(1000);
+        clock.advance(Duration.ofSeconds(1000));
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
@@ -292,7 +289,7 @@ class DesiredStateTest {
         for (int number = 1; number <= 6; number++) {
             state.applyResponse(service("s" + number, ""), NONE, 8);
         }
-        clock.now = clock.now.plusSeconds(3);
+        clock.advance(Duration.ofSeconds(3));
         for (int number = 1; number <= 6; number++) {
             assertThat(state.instances(service("s" + number, ""))).contains(List.of());
         }
@@ -317,7 +314,7 @@ class DesiredStateTest {
         DesiredState state = open();
         state.applyResponse(service(""), passing(1), 7);
         state.applyResponse(service(""), passing(2), 8);
-        clock.now = clock.now.plusSeconds(100);
+        clock.advance(Duration.ofSeconds(100));
         state.applyResponse(service(""), failing(2, 3), 9);
         assertThat(state.instances(service(""))).contains(passing(2).instances());
     }
@@ -330,24 +327,5 @@ class DesiredStateTest {
                 Set.of(),
                 Set.of(),
                 List.of());
-    }
-
-    private static final class ManualClock extends Clock {
-        private Instant now = Instant.EPOCH.plus(Duration.ofDays(20_000));
-
-        @Override
-        public ZoneId getZone() {
-            return ZoneOffset.UTC;
-        }
-
-        @Override
-        public Clock withZone(ZoneId zone) {
-            return this;
-        }
-
-        @Override
-        public Instant instant() {
-            return now;
-        }
     }
 }

@@ -3,6 +3,7 @@ package registry.haproxy.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
@@ -20,6 +21,7 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reconcile.ConfigRenderer;
+import registry.haproxy.reconcile.Rendering;
 
 class HealthResponseTest {
 
@@ -36,9 +38,9 @@ class HealthResponseTest {
                 web,
                 Map.of(
                         "db.example",
-                        InetAddress.ofLiteral("10.0.0.7"),
+                        HostAddresses.of(List.of(InetAddress.ofLiteral("10.0.0.7"))),
                         "any.example",
-                        InetAddress.ofLiteral("0.0.0.0")));
+                        HostAddresses.of(List.of(InetAddress.ofLiteral("0.0.0.0")))));
     }
 
     private static String entry(String id, String address, String port, String extra) {
@@ -216,7 +218,10 @@ class HealthResponseTest {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         var renderer = new ConfigRenderer(config(""));
-        long lines = renderer.render(1, Map.of("web", List.of(Optional.empty()))).lines().count();
+        long lines =
+                Rendering.render(renderer, 1, Map.of("web", List.of(Optional.empty())))
+                        .lines()
+                        .count();
         Pattern server =
                 Pattern.compile(
                         " {4}server srv1 ([0-9.]+|\\[[0-9a-f:]+\\]):[0-9]+ id 1 weight [0-9]+"
@@ -258,7 +263,8 @@ class HealthResponseTest {
                     .isEqualTo(1);
             for (DesiredServer desiredServer : response.instances()) {
                 String file =
-                        renderer.render(1, Map.of("web", List.of(Optional.of(desiredServer))));
+                        Rendering.render(
+                                renderer, 1, Map.of("web", List.of(Optional.of(desiredServer))));
                 assertThat(file.lines().count()).isEqualTo(lines);
                 assertThat(file.lines().filter(line -> line.startsWith("    server srv")))
                         .as("seed %d", seed)
@@ -345,5 +351,52 @@ class HealthResponseTest {
                         candidate("writer", "unknown.example", 1, 1),
                         candidate("standby", "10.0.0.1", 2, 2));
         assertThat(response.instances()).isEmpty();
+    }
+
+    @Test
+    void servesEveryAddressOfANameButOnlyTheLowestAsWriter() throws IOException {
+        List<JsonNode> entries =
+                HealthResponse.entries(
+                        ("[" + candidate("a", "db.example", 1, 1) + "]")
+                                .getBytes(StandardCharsets.UTF_8));
+        HostAddresses addresses =
+                HostAddresses.NONE
+                        .afterAnswer(List.of(InetAddress.ofLiteral("10.0.0.1")))
+                        .afterAnswer(
+                                List.of(
+                                        InetAddress.ofLiteral("10.0.0.3"),
+                                        InetAddress.ofLiteral("10.0.0.2")))
+                        .afterFailure();
+        Map<String, HostAddresses> resolved = Map.of("db.example", addresses);
+
+        HealthResponse all =
+                HealthResponse.of(
+                        entries, config("hostnames: true").services().getFirst(), resolved);
+        assertThat(all.instances())
+                .extracting(server -> server.endpoint() + " " + server.weight())
+                .containsExactly("10.0.0.1:80 0", "10.0.0.2:80 1", "10.0.0.3:80 1");
+        assertThat(all.unresolved()).containsExactly("db.example");
+        assertThat(
+                        HealthResponse.of(
+                                        entries,
+                                        config("hostnames: true\nsingle_writer: true")
+                                                .services()
+                                                .getFirst(),
+                                        resolved)
+                                .instances())
+                .extracting(server -> server.endpoint().toString())
+                .containsExactly("10.0.0.2:80");
+
+        for (int lookup = 0; lookup < 20; lookup++) {
+            assertThat(addresses.held()).hasSize(1);
+            addresses = addresses.afterAnswer(addresses.current());
+        }
+        assertThat(addresses.held()).isEmpty();
+    }
+
+    @Test
+    void writerMayHaveAWarning() throws IOException {
+        assertThat(parse("single_writer: true", checked("w", "disk=warning")).instances())
+                .hasSize(1);
     }
 }

@@ -11,7 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.haproxy.catalog.ServerWeights.Health;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 class ServerWeightsTest {
@@ -36,7 +40,12 @@ class ServerWeightsTest {
     }
 
     private List<Integer> weights(List<Subset> split, Set<Endpoint> down) {
-        return ServerWeights.assign(instances, split, endpoint -> !down.contains(endpoint)).stream()
+        return ServerWeights.assign(
+                        instances,
+                        split,
+                        endpoint -> down.contains(endpoint) ? Health.FAILED : Health.UP)
+                .served()
+                .stream()
                 .map(DesiredServer::weight)
                 .toList();
     }
@@ -49,13 +58,40 @@ class ServerWeightsTest {
         assertThat(scaled(65_535, 1)).containsExactly(256, 1);
     }
 
-    @Test
-    void servesSubsetWithZeroPercentOnlyWhenNoOtherIsAvailable() {
+    @ParameterizedTest
+    @CsvSource({
+        "UP, ABSENT, false",
+        "UP, UP, false",
+        "FAILED, ABSENT, true",
+        "FAILED, UP, true",
+        "PENDING, ABSENT, false",
+        "PENDING, UP, true",
+        "ABSENT, ABSENT, false",
+        "ABSENT, UP, true"
+    })
+    void servesSubsetWithZeroPercentOnlyWhenNoOtherIsAvailable(
+            Health stableHealth, Health zeroHealth, boolean isServed) {
         DesiredServer stable = add(0, 1);
         add(1, 1);
+        ServerWeights.Result result =
+                ServerWeights.assign(
+                        instances,
+                        split(0),
+                        endpoint -> endpoint.equals(stable.endpoint()) ? stableHealth : zeroHealth);
+        assertThat(result.served())
+                .hasSize(isServed ? 2 : 1)
+                .allMatch(DesiredServer::takesRequests);
+        assertThat(result.withheld()).hasSize(isServed ? 0 : 1);
+    }
 
-        assertThat(weights(split(0), Set.of())).containsExactly(256, 0);
-        assertThat(weights(split(0), Set.of(stable.endpoint()))).containsExactly(256, 256);
+    /** Consistent hashing moves clients between any two servers whose weights change. */
+    @Test
+    void keepsStableWeightsWhileCanaryGrows() {
+        IntStream.range(0, 6).forEach(_ -> add(0, 1));
+        add(1, 1);
+        for (int percent = 1; percent < 40; percent++) {
+            assertThat(weights(split(percent), Set.of()).subList(0, 6)).containsOnly(64);
+        }
     }
 
     @Test

@@ -12,7 +12,6 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -24,6 +23,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
+import registry.common.task.Clock;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
@@ -97,7 +97,7 @@ class ServiceWatchTest {
             clients.add(client);
             opened.add(client);
         }
-        desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
+        desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
         var watch = new ServiceWatch(clients, service, wait, desired, _ -> {});
         thread = Thread.ofVirtual().start(watch);
     }

@@ -79,7 +79,7 @@ class ConfigReaderTest {
                     services: {web: {bind: ':80', mode: udp}}      | services.web.mode: expected one of http, tcp, found "udp"
                     services: {web: {bind: 80}}                    | services.web.bind: expected an address like "127.0.0.1:9000" or ":80", found 80
                     services: {web: {bind: 'x y'}}                 | services.web.bind: expected an address like "127.0.0.1:9000" or ":80", found "x y"
-                    services: {web: {}}                            | services.web.bind: missing
+                    haproxy: {trusted_proxies: [10.0.0.0/33]}      | haproxy.trusted_proxies[0]: expected an IP address or a network
                     services: {web: 7}                             | services.web: expected a mapping, found 7
                     services: {'a b': {bind: ':80'}}               | services.a b: expected a name of letters, digits, ".", "_" and "-", found "a b"
                     services: {web: {bind: ':80', on_empty: {}}}   | services.web.on_empty.after: missing
@@ -93,8 +93,8 @@ class ConfigReaderTest {
                     services: {web: {route: {frontend: x}}}        | services.web.route.frontend: "x" is not defined under frontends
                     services: {web: {mode: tcp, route: {frontend: x}}} | services.web.route: routes require "mode: http"
                     services: {web: {bind: ':80', tls: {}}}        | services.web.tls.certificate: missing
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f}]} | publish[0].host: missing: Host name at which each service is published
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: a.org}]} | publish[0].host: expected a host like "{name}.example.org", found "a.org"
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f}]} | publish[0].host: expected {name} in host or path
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: a..org}]} | publish[0].host: expected a host like "{name}.example.org", found "a..org"
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', slots: 0}]} | publish[0].slots: expected a number from 1 to 4096, found 0
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: g, host: '{name}.org'}]} | publish[0].frontend: "g" is not defined under frontends
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', bind: ':1'}]} | publish[0].bind: unknown key; valid keys are backend, backup, balance, check
@@ -177,7 +177,7 @@ class ConfigReaderTest {
                 wait: 5s
                 data_dir: d
                 listen: "[::1]:1"
-                haproxy: {config: c, socket: s, master_socket: m, state_file: f, binary: b, max_connections: 10, timeout: {connect: 1s, client: 2s, server: 3s}, stats_page: "http://l/", global: g, defaults: d}
+                haproxy: {config: c, socket: s, master_socket: m, state_file: f, binary: b, max_connections: 10, timeout: {connect: 1s, client: 2s, server: 3s}, stats_page: "http://l/", trusted_proxies: "::1", global: g, defaults: d}
                 frontends: {f: {bind: ":1", tls: {certificate: f.pem, client_ca: ca.pem, alpn: h2}, default: w, frontend: x}}
                 publish: [{tag: t, frontend: f, host: "{name}.org"}]
                 services:
@@ -198,7 +198,6 @@ class ConfigReaderTest {
                     tls: {certificate: c.pem, client_ca: ca.pem, alpn: h2, options: o}
                     route: {frontend: f, hosts: A.example.org, paths: /p}
                     balance: random
-                    servers: slots
                     single_writer: false
                     slots: 3
                     health: warning
@@ -215,7 +214,7 @@ class ConfigReaderTest {
         // Skip the generated backup service, which has no frontend or routes.
         String read = config.toString().replace(config.services().getLast().toString(), "");
         assertThat(
-                        read.replaceAll("(template|portFromMeta)=null, ", "")
+                        read.replaceAll("(template|portFromMeta|redirectHttps)=null, ", "")
                                 .replace("unpublishedServices=[]", ""))
                 .contains("certificate=/etc/c.pem", "ca=/c.pem", "listen=[::1]")
                 .doesNotContain("=null,", "=[]", "={}", "=,");

@@ -45,7 +45,6 @@ class IneffectiveSettingsTest {
             delimiter = '|',
             textBlock =
                     """
-                    servers: dynamic, slots: 4                                 | slots
                     port: 1, port_from_meta: p                                 | port_from_meta
                     resolve_interval: 1s                                       | resolve_interval
                     check: {type: tcp, path: /health}                          | check.path
@@ -60,7 +59,7 @@ class IneffectiveSettingsTest {
                     single_writer: true, backup: dc2                           | backup
                     single_writer: true, drain: 5s                             | drain
                     single_writer: true, on_empty: {after: 1s}                 | on_empty
-                    single_writer: true, health: warning                       | health
+                    single_writer: true, health: passing                       | health
                     """)
     void rejectsServiceSettingWithoutEffect(String keys, String path) {
         assertThatThrownBy(() -> parseService(keys))
@@ -82,7 +81,8 @@ class IneffectiveSettingsTest {
                     haproxy: {template: t}, services: {w: {tls: {certificate: c}}}               | services.w.tls
                     haproxy: {template: t}, frontends: {f: {default: w}}, services: {w: {}}      | frontends.f.default
                     frontends: {f: {bind: ':1'}}, services: {w: {route: {frontend: f}, frontend: x}} | services.w.frontend
-                    frontends: {f: {bind: ':1'}}, publish: [{tag: t, frontend: f, host: '{name}.a', servers: dynamic, slots: 1}] | publish[0].slots
+                    frontends: {f: {bind: ':1'}}, publish: [{tag: t, frontend: f, host: '{name}.a', port: 1, port_from_meta: p}] | publish[0].port_from_meta
+                    frontends: {f: {bind: ':1', tls: {certificate: c}, redirect_https: true}}, services: {w: {}} | frontends.f.redirect_https
                     """)
     void rejectsSettingThatAnotherSectionOverrides(String text, String path) {
         assertThatThrownBy(() -> parse(text)).hasMessageContaining(path + ": has no effect: ");

@@ -40,11 +40,13 @@ class CheckPolicyTest {
             textBlock =
                     """
                     {}             | ''                      | check inter 500ms fastinter 100ms fall 5 rise 2
-                    {}             | ssl verify none         | check inter 2000ms fastinter 100ms fall 5 rise 2
-                    {}             | inter 3s                | check
+                    {}             | ssl verify none         | check inter 2000ms fastinter 100ms downinter 1000ms fall 5 rise 2
+                    {}             | inter 3s                | check fastinter 1000ms
+                    {path: /}      | inter 10s               | check fastinter 1000ms downinter 1000ms
+                    {path: /}      | inter 3s fastinter 2s downinter 9s | check
                     {}             | fall 9                  | check inter 500ms fastinter 100ms rise 2
-                    {interval: 1s} | inter 3s fall 3         | check inter 1000ms
-                    {rise: 1}      | inter 3s slowstart 60s  | check rise 2
+                    {interval: 1s} | inter 3s fall 3         | check inter 1000ms fastinter 1000ms
+                    {rise: 1}      | inter 3s slowstart 60s  | check fastinter 1000ms rise 2
                     """)
     void defaultsDoNotOverrideDefaultServer(String check, String defaultServer, String options) {
         assertThat(policy(check, "listen web; default-server " + defaultServer).serverOptions())

@@ -18,6 +18,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
@@ -51,7 +53,8 @@ class ConfigRendererTest {
     void rendersInstancesInTheirSlots() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
         String text =
-                renderer.render(
+                Rendering.render(
+                        renderer,
                         5,
                         Map.of(
                                 "web",
@@ -77,7 +80,7 @@ class ConfigRendererTest {
                         frontends:
                           public: {bind: ':81', default: web}
                         """);
-        assertThat(new ConfigRenderer(config).render(1, Map.of()))
+        assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()))
                 .contains(
                         "    server dc2 unix@/run/haproxy/registry-",
                         "    server dc2 unix@/run/haproxy/registry-",
@@ -100,14 +103,14 @@ class ConfigRendererTest {
                   all: {service: web, bind: ':10091', backup: dc2}
                 """;
         ControllerConfig config = config(services);
-        String text = new ConfigRenderer(config).render(1, Map.of());
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
         assertThat(text)
                 .containsSubsequence(
                         "\nbackend near\n", "    server all unix@/run/haproxy/registry-")
                 .containsSubsequence(
                         "\nbackend all\n", "    server dc2 unix@/run/haproxy/registry-")
                 .contains("\nfrontend all:standby\n", "\nfrontend all-dc2:standby\n");
-        assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
         Files.writeString(
                 directory.resolve("t"),
                 "defaults\n  mode http\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\n"
@@ -116,20 +119,26 @@ class ConfigRendererTest {
                 ConfigReader.parse(
                         directory.resolve("in.yaml"),
                         "haproxy: {config: haproxy.cfg, template: t}\nservices:\n" + services);
-        text = new ConfigRenderer(config).render(1, Map.of());
+        text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
         assertThat(text)
                 .contains("    server all unix@/run/haproxy/registry-", "\nbackend all-dc2\n");
-        assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
     }
 
     @Test
     void versionDependsOnlyOnStructure() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
-        long version = renderer.version(Map.of("web", 8));
-        assertThat(new ConfigRenderer(config("  web: {bind: ':80'}\n")).version(Map.of("web", 8)))
+        long version = renderer.structure(Map.of("web", 8)).version();
+        assertThat(
+                        new ConfigRenderer(config("  web: {bind: ':80'}\n"))
+                                .structure(Map.of("web", 8))
+                                .version())
                 .isEqualTo(version);
-        assertThat(renderer.version(Map.of("web", 16))).isNotEqualTo(version);
-        assertThat(new ConfigRenderer(config("  web: {bind: ':81'}\n")).version(Map.of("web", 8)))
+        assertThat(renderer.structure(Map.of("web", 16)).version()).isNotEqualTo(version);
+        assertThat(
+                        new ConfigRenderer(config("  web: {bind: ':81'}\n"))
+                                .structure(Map.of("web", 8))
+                                .version())
                 .isNotEqualTo(version);
     }
 
@@ -141,12 +150,16 @@ class ConfigRendererTest {
     void consistentHashUsesAddressFromHaproxy3() {
         ControllerConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");
         assertThat(
-                        new ConfigRenderer(config, Version.parse("3.0.11"))
-                                .render(1, singleInstance("web")))
+                        Rendering.render(
+                                new ConfigRenderer(config, Version.parse("3.0.11")),
+                                1,
+                                singleInstance("web")))
                 .contains(" weight 1 hash-key addr-port check ");
         assertThat(
-                        new ConfigRenderer(config, Version.parse("2.8.12"))
-                                .render(1, singleInstance("web")))
+                        Rendering.render(
+                                new ConfigRenderer(config, Version.parse("2.8.12")),
+                                1,
+                                singleInstance("web")))
                 .doesNotContain("hash-key");
     }
 
@@ -154,32 +167,34 @@ class ConfigRendererTest {
         return Map.of(key, List.of(instance("10.0.0.1", 80, 1, false)));
     }
 
-    /** HAProxy does not apply {@code default-server} to servers that are added at run time. */
-    @Test
-    void dynamicServerGetsDefaultServerOptions() throws IOException {
-        Files.writeString(
-                directory.resolve("haproxy.tmpl"),
-                """
-                defaults
-                    default-server inter 5s   # for all
-                frontend web
-                    bind :80
-                backend web
-                    default-server ssl verify none resolvers consul init-addr none
-                    @servers web
-                """);
+    /** Only a frontend in which the user wrote no line, including its backends, may forward. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    ''                                  | defaults;@defaults;listen other;mode tcp | true
+                    ''                                  | defaults;@defaults;option forwardfor     | false
+                    ''                                  | backend web;mode http;@servers web       | false
+                    ''                                  | @backend web;http-request deny           | false
+                    mode: tcp                           | ''                                       | false
+                    backend: [retries 1]                | ''                                       | false
+                    frontend: [http-request deny]       | ''                                       | false
+                    server_options: send-proxy-v2-ssl   | ''                                       | false
+                    balance: hash ssl_fc_sni            | ''                                       | false
+                    balance: leastconn                  | ''                                       | true
+                    """)
+    void forwardsOnlyWhereEveryLineIsGenerated(String setting, String template, boolean forwards)
+            throws IOException {
+        Files.writeString(directory.resolve("t"), template.replace(';', '\n'));
         ControllerConfig config =
                 ConfigReader.parse(
                         directory.resolve("in.yaml"),
-                        """
-                        haproxy: {template: haproxy.tmpl}
-                        services: {web: {servers: dynamic, check: {type: none}, server_options: maxconn 9}}
-                        """);
-        var renderer = new ConfigRenderer(config);
-        assertThat(renderer.addedOptions(config.services().getFirst()))
-                .isEqualTo(" inter 5s ssl verify none maxconn 9");
-        assertThat(renderer.render(1, singleInstance("web")))
-                .contains("    server n:x 10.0.0.1:80 id 65537 weight 1 maxconn 9\n");
+                        "haproxy: {template: t}\nservices: {web: {bind: ':80', %s}}"
+                                .formatted(setting));
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+        assertThat(text.contains("idle-close-on-response")).isEqualTo(forwards);
+        assertThat(text.contains("use-server")).isEqualTo(forwards);
     }
 
     /** A long-lived connection must not keep an old worker running forever. */
@@ -223,14 +238,16 @@ class ConfigRendererTest {
                         services: {http-in: {service: web}}
                         """);
         String text =
-                new ConfigRenderer(config)
-                        .render(1, Map.of("http-in", List.of(instance("10.0.0.1", 80, 1, false))));
+                Rendering.render(
+                        new ConfigRenderer(config),
+                        1,
+                        Map.of("http-in", List.of(instance("10.0.0.1", 80, 1, false))));
         assertThat(text)
                 .containsOnlyOnce("    maxconn")
                 .containsOnlyOnce("stats socket")
                 .containsOnlyOnce("stats timeout")
                 .contains("    server-state-file-name /s.", "    server srv1 10.0.0.1:80 ");
-        assertThat(new ConfigFile(config.haproxy()).validate(text)).isNull();
+        assertThat(Rendering.validate(config, text)).isNull();
         assertThat(global("maxconn 10")).containsOnlyOnce("    maxconn");
         assertThat(global("stats socket /run/haproxy/admin.sock mode 660"))
                 .as("socket without admin level")
@@ -275,11 +292,12 @@ class ConfigRendererTest {
                         services: {web: {}}
                         """
                                 .formatted(RealHaproxy.binary()));
-        var file = new ConfigFile(config.haproxy());
+
         String text =
-                new ConfigRenderer(config).render(1, Map.of("web", List.of(Optional.empty())));
-        assertThat(file.validate(text)).isNull();
-        assertThat(file.validate("\n" + text.replace("disabled", "nothing")))
+                Rendering.render(
+                        new ConfigRenderer(config), 1, Map.of("web", List.of(Optional.empty())));
+        assertThat(Rendering.validate(config, text)).isNull();
+        assertThat(Rendering.validate(config, "\n" + text.replace("disabled", "nothing")))
                 .startsWith("haproxy -c: \"server srv1 127.0.0.1:1 id 1 nothing check")
                 .contains("unknown keyword 'nothing'")
                 .doesNotContain(".check");
@@ -291,7 +309,7 @@ class ConfigRendererTest {
                         directory.resolve("in.yaml"),
                         "haproxy: {global: [%s]}\nservices: {web: {bind: ':80'}}\n"
                                 .formatted(line));
-        return new ConfigRenderer(config).render(1, Map.of());
+        return Rendering.render(new ConfigRenderer(config), 1, Map.of());
     }
 
     /** HAProxy must accept the configuration generated for these services without a warning. */
@@ -311,7 +329,8 @@ class ConfigRendererTest {
                           unchecked: {bind: ":10083", check: {type: none}}
                           db: {bind: ":10084", mode: tcp, balance: source}
                           probed: {bind: ":10085", mode: tcp, check: {type: http, path: /up}}
-                          random: {bind: ":10086", balance: random}
+                          random: {bind: ":10086", balance: random, split: [{tags: a, percent: 0}]}
+                          hashed: {bind: ":10087", balance: "hdr(user)", frontend: [tcp-request connection accept], backend: [tcp-request content accept]}
                         """);
         Map<String, List<Optional<DesiredServer>>> slots = new LinkedHashMap<>();
         config.services()
@@ -322,15 +341,13 @@ class ConfigRendererTest {
                                         instance("10.0.0.1", 65535, 256, false),
                                         instance("fd00::1", 1, 0, true),
                                         Optional.empty())));
-        String text = new ConfigRenderer(config).render(281474976710655L, slots);
-        assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
+        String text = Rendering.render(new ConfigRenderer(config), 281474976710655L, slots);
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
         Path state = Files.writeString(directory.resolve("state"), "1\n");
         Path file =
                 Files.writeString(
                         directory.resolve("all.cfg"),
-                        StateFiles.paths(config.haproxy())
-                                .matcher(text)
-                                .replaceAll(state.toString()));
+                        text.replaceAll("server-state-file \\S+", "server-state-file " + state));
         Process strict =
                 new ProcessBuilder(RealHaproxy.binary(), "-dW", "-W", "-c", "-f", file.toString())
                         .redirectErrorStream(true)
@@ -351,7 +368,7 @@ class ConfigRendererTest {
                         directory.resolve("in.yaml"),
                         "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
         assertThat(new ConfigFile(config.haproxy()).validate("", directory.resolve("c")))
-                .isEqualTo(old + " is HAProxy 2.2.9, but 2.4 or later is required");
+                .isEqualTo(old + " is HAProxy 2.2.9, but 2.6 or later is required");
     }
 
     @Test

@@ -8,7 +8,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.common.task.Clock;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
@@ -52,7 +52,7 @@ class PublishedServicesTest {
                         publish: [{tag: public, frontend: web, host: "{name}.org"}]
                         """
                                 .formatted(RealHaproxy.binary()));
-        desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
+        desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
         published = new PublishedServices(served, desired, () -> agents, config -> served = config);
     }
 
@@ -103,7 +103,7 @@ class PublishedServicesTest {
                 .contains("web:taken");
         assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:n");
         // Reloading the configuration retries the service, which is rejected again.
-        published.updateConfig(served.with(served.dataDir(), List.of(), List.of()));
+        published.updateConfig(served.with(List.of(), List.of()));
         assertThat(served.services()).hasSize(5);
     }
 
@@ -237,6 +237,28 @@ class PublishedServicesTest {
                         "own: host name is already used by shop",
                         "bad: no",
                         "a: host name is already used by web:a-static");
+    }
+
+    @Test
+    void publishesByPathUnlessAServiceEntryHasTheRoute() {
+        ControllerConfig baseConfig =
+                ConfigReader.parse(
+                        Path.of("/etc/in.yaml"),
+                        """
+                        frontends: {web: {bind: ":80"}}
+                        services:
+                          crm: {route: {frontend: web, paths: [/api/crm, /api/admin]}}
+                        publish: [{tag: api, frontend: web, path: "/api/{name}"}]
+                        """);
+        Set<String> tags = Set.of("api");
+        ControllerConfig config =
+                PublishedServices.withPublished(
+                        baseConfig, Map.of("crm", tags, "admin", tags, "users", tags), Map.of());
+        assertThat(keys(config)).containsExactly("crm", "web:users");
+        assertThat(config.services().getLast().routes().getFirst().keys())
+                .containsExactly("*/api/users/");
+        assertThat(config.unpublishedServices())
+                .containsExactly("admin: path is already used by crm");
     }
 
     @Test

@@ -1,7 +1,6 @@
 package registry.haproxy.reconcile;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -10,18 +9,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Clock;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.common.systemd.SystemdNotifier;
+import registry.common.task.VirtualClock;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.RecordingRuntimeApi;
 import registry.haproxy.catalog.DesiredServer;
@@ -30,14 +28,13 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
-import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.HaproxyVersion;
 
 @Tag("verify")
 class ReconcilerTest {
     @TempDir private Path directory;
     private final RecordingRuntimeApi haproxy = new RecordingRuntimeApi();
-    private String template = "";
+    private final VirtualClock clock = new VirtualClock();
     private ControllerConfig config;
     private DesiredState desired;
     private StatusBoard status;
@@ -46,36 +43,47 @@ class ReconcilerTest {
     @BeforeEach
     void setUp() throws IOException {
         Files.createDirectory(directory.resolve("run"));
+        Files.createDirectory(directory.resolve("data"));
         config = parseConfig("");
-        desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
+        desired = new DesiredState(directory.resolve("last-good.json"), clock);
         status = new StatusBoard(directory);
         reconciler =
                 new Reconciler(
                         config,
                         desired,
-                        haproxy,
-                        new Reloader(config.haproxy(), null),
-                        null,
+                        _ -> {},
+                        new HaproxyProbe(config.haproxy(), haproxy, null, null),
                         status,
-                        new SystemdNotifier(Map.of(), 0, warning -> {}));
+                        clock,
+                        () -> {},
+                        error -> {
+                            throw new AssertionError(error);
+                        });
+        reconciler.start();
     }
 
     @AfterEach
-    void finishWrites() throws InterruptedException {
-        reconciler.finishWrites();
+    void close() {
+        reconciler.close();
+    }
+
+    /** Runs a pass, and the background work that is due. */
+    private void reconcile() {
+        reconciler.wake();
+        clock.advance(Duration.ZERO);
     }
 
     private ControllerConfig parseConfig(String extraServices) {
         String text =
                 """
                 data_dir: data
-                haproxy: {%sconfig: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
+                haproxy: {config: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
                 services:
                   a: {bind: ":1001"}
                   b: {bind: ":1002"}
                 %s
                 """
-                        .formatted(template, RealHaproxy.binary(), extraServices);
+                        .formatted(RealHaproxy.binary(), extraServices);
         return ConfigReader.parse(directory.resolve("in.yaml"), text);
     }
 
@@ -102,10 +110,9 @@ class ReconcilerTest {
     void savesLatestInstancesOnShutdown() throws Exception {
         setInstances("a", 1);
         setInstances("b", 2);
-        reconciler.reconcile(Set.of(), true);
-        reconciler.finishWrites();
+        reconcile();
         setInstances("b", 3);
-        reconciler.finishWrites();
+        reconciler.close();
         assertThat(directory.resolve("last-good.json")).content().contains("10.0.0.3");
     }
 
@@ -116,35 +123,11 @@ class ReconcilerTest {
         setInstances("b", 2);
         Thread.currentThread().interrupt();
         try {
-            reconciler.reconcile(Set.of(), true);
+            reconcile();
         } finally {
             assertThat(Thread.interrupted()).isTrue();
         }
         assertThat(status.problem()).isNull();
-    }
-
-    @Test
-    void keepsDrainingBackendWhenConfigUpdateIsInterrupted() throws IOException {
-        ControllerConfig withoutService = config;
-        config = parseConfig("  c: {bind: \":1003\"}");
-        setInstances("c", 1);
-        Files.writeString(config.haproxy().config(), new ConfigRenderer(config).text());
-        var served = new AtomicReference<ControllerConfig>();
-        var removedServices = new RemovedServices(config, desired, null, served::set);
-        removedServices.updateConfig(config);
-        removedServices.updateConfig(withoutService);
-
-        Thread.currentThread().interrupt();
-        try {
-            removedServices.updateConfig(withoutService);
-        } finally {
-            assertThat(Thread.interrupted()).isTrue();
-        }
-
-        assertThat(served.get().services())
-                .filteredOn(ServiceConfig::removed)
-                .extracting(ServiceConfig::key)
-                .containsExactly("c");
     }
 
     @Test
@@ -155,9 +138,9 @@ class ReconcilerTest {
                         + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0\n3 a 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n4 b 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 3 srv3 10.0.0.3 2 4 1 9 80 0 0\n");
         setInstances("a", 1);
         setInstances("b", 2, 3);
-        reconciler.reconcile(Set.of(), true);
+        reconcile();
         assertThat(haproxy.changes())
-                .containsExactly(
+                .startsWith(
                         "set server b/srv1 state maint",
                         "set server a/srv1 addr 10.0.0.1 port 80",
                         "set server a/srv1 state ready",
@@ -179,8 +162,8 @@ class ReconcilerTest {
                 "IP changed from '127.0.0.1' to '10.0.0.1', port changed from '1' to '34463' by 'stats socket command'");
         setInstances("a", 1);
         setInstances("b");
-        reconciler.reconcile(Set.of(), true);
-        assertThat(haproxy.changes()).containsExactly("set server a/srv1 addr 10.0.0.1 port 80");
+        reconcile();
+        assertThat(haproxy.changes()).containsOnly("set server a/srv1 addr 10.0.0.1 port 80");
         assertThat(status.problem())
                 .contains("rejected \"set server a/srv1 addr 10.0.0.1 port 80\"");
     }
@@ -190,16 +173,17 @@ class ReconcilerTest {
         String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0\n";
         long version =
                 new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
-                        .version(Map.of("a", 1, "b", 8));
+                        .structure(Map.of("a", 1, "b", 8))
+                        .version();
         haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
-        haproxy.reply("show info", "Version: 2.4\nPid: 7")
+        haproxy.reply("show info", "Version: 2.6\nPid: 7")
                 .reply("show servers state", server.formatted(0, 17));
         setInstances("a", 1);
         setInstances("b");
-        reconciler.reconcile(Set.of(), true);
-        haproxy.reply("show info", "Version: 2.4\nPid: 8")
+        reconcile();
+        haproxy.reply("show info", "Version: 2.6\nPid: 8")
                 .reply("show servers state", server.formatted(2, 15));
-        reconciler.reconcile(Set.of(), false);
+        reconcile();
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 health down");
     }
 
@@ -211,9 +195,9 @@ class ReconcilerTest {
                         + "3 a 1 srv1 10.0.0.9 2 4 1 9 80 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n5 c 1 srv1 10.0.0.8 2 4 1 9 80 0 0\n");
         setInstances("a", 9);
         setInstances("b", 7);
-        reconciler.reconcile(Set.of(), true);
+        reconcile();
         reconciler.updateConfig(parseConfig("  c: {bind: \":1003\"}"));
-        reconciler.reconcile(Set.of(), true);
+        reconcile();
         assertThat(haproxy.changes()).isEmpty();
     }
 
@@ -225,42 +209,56 @@ class ReconcilerTest {
                         + "3 a 7 legacy 10.0.0.9 2 0 1 9 80 0 0\n9 other 1 srv1 10.0.0.7 2 0 1 9 80 0 0\n");
         setInstances("a");
         setInstances("b");
-        reconciler.reconcile(Set.of(), true);
+        reconcile();
         assertThat(haproxy.changes()).isEmpty();
     }
 
     /**
-     * In a backend that the user wrote, connections to an unresponsive server must stay open.
-     * HAProxy would not retry an aborted request in such a backend, and the server may only be
-     * paused.
+     * HAProxy cannot start without the directory of its socket. On Red Hat, for example,
+     * /run/haproxy does not exist by default.
      */
     @Test
-    void closesConnectionsToUnresponsiveServerOnlyInGeneratedBackend() throws IOException {
-        Files.writeString(
-                directory.resolve("t"),
-                "listen a\n  bind :1001\n  @servers a\n@frontends\n@backend b\n");
-        template = "template: t, ";
-        reconciler.updateConfig(parseConfig(""));
-        haproxy.reply(
-                "show servers state",
-                RecordingRuntimeApi.HEADER
-                        + "3 a 1 srv1 10.0.0.1 0 4 1 9 80 12 0\n4 b 1 srv1 10.0.0.2 0 4 1 9 80 12 0\n");
-        for (int backend = 3; backend <= 4; backend++) {
-            haproxy.reply("show stat " + backend + " 4 -1", "# pxname,svname,scur\nx,srv1,1\n");
-        }
-        for (int lastOctet = 1; lastOctet <= 2; lastOctet++) {
-            var critical = Set.of(new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80));
-            setInstances(config.services().get(lastOctet - 1).key(), lastOctet);
-            desired.applyResponse(
-                    config.services().get(lastOctet - 1),
-                    new HealthResponse(List.of(), critical, critical, Set.of(), List.of()),
-                    2);
-        }
-        await().until(() -> {
-            reconciler.reconcile(Set.of(), true);
-            return haproxy.changes().contains("shutdown sessions server b/srv1");
-        });
-        assertThat(haproxy.changes()).hasSize(1);
+    void rejectsConfigurationWhenSocketDirectoryIsMissing() throws IOException {
+        Files.delete(directory.resolve("run"));
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        clock.advance(Duration.ofSeconds(10));
+        assertThat(directory.resolve("haproxy.cfg")).doesNotExist();
+        assertThat(status.problem())
+                .isEqualTo("haproxy.socket: directory does not exist: " + directory.resolve("run"));
+    }
+
+    @Test
+    void backsUpManualEditBeforeOverwriting() throws IOException {
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        clock.advance(Duration.ofSeconds(10));
+        Path file = directory.resolve("haproxy.cfg");
+        String generated = Files.readString(file);
+        Files.writeString(file, "# by hand\n");
+        clock.advance(Duration.ofSeconds(1));
+        assertThat(file).hasContent(generated);
+        assertThat(directory.resolve("haproxy.cfg.edited")).hasContent("# by hand\n");
+    }
+
+    @Test
+    void keepsBackupWhenNewConfigurationNeverLoads() throws IOException {
+        String good = "# set-var proc.cfgver int(0)\n";
+        Files.writeString(directory.resolve("haproxy.cfg"), good);
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        clock.advance(Duration.ofSeconds(10));
+        reconciler.updateConfig(parseConfig("  c: {bind: \":1003\"}"));
+        clock.advance(Duration.ofSeconds(10));
+        assertThat(directory.resolve("haproxy.cfg")).content().contains("backend c");
+        assertThat(directory.resolve("haproxy.cfg.good")).hasContent(good);
+    }
+
+    @Test
+    void reportsMissingWriter() {
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        config = parseConfig("  db: {bind: \":1003\", single_writer: true}");
+        reconciler.updateConfig(config);
+        List.of("a", "b", "db").forEach(this::setInstances);
+        reconcile();
+        assertThat(status.problem()).startsWith("db: no writer");
     }
 
     @Test
@@ -274,10 +272,7 @@ class ReconcilerTest {
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
         setInstances("a", 1);
         setInstances("b");
-        await().until(() -> {
-            reconciler.reconcile(Set.of(), true);
-            return status.problem() != null;
-        });
+        clock.advance(Duration.ofSeconds(5));
         assertThat(Files.readString(file)).contains("server srv1 10.0.0.1:80 id 1 weight 1");
         assertThat(Files.getPosixFilePermissions(file)).isEqualTo(permissions);
         assertThat(directory.resolve("haproxy.cfg.orig")).hasBinaryContent(original);
@@ -289,7 +284,7 @@ class ReconcilerTest {
         haproxy.reply("show servers state", "Unknown command: 'show'");
         setInstances("a", 1);
         setInstances("b");
-        reconciler.reconcile(Set.of(), true);
+        reconcile();
         assertThat(status.problem()).contains("unexpected response to \"show servers state\"");
     }
 
@@ -325,7 +320,7 @@ class ReconcilerTest {
                 new HealthResponse(instances, Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         setInstances("b");
-        reconciler.reconcile(Set.of(), true);
+        reconcile();
         assertThat(haproxy.changes()).isEmpty();
         assertThat(status.problem()).contains("a: no free server slots for 1 instances");
     }

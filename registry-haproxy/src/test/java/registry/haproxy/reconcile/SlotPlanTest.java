@@ -13,6 +13,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ConfigReader;
@@ -23,7 +25,6 @@ import registry.haproxy.runtime.SlotChange;
 
 class SlotPlanTest {
     private static final ServiceConfig SLOTS = service("");
-    private static final ServiceConfig DYNAMIC = service("servers: dynamic");
 
     private static ServiceConfig service(String extraSettings) {
         String text = "services:\n  web:\n    bind: :80\n    " + extraSettings + "\n";
@@ -58,24 +59,9 @@ class SlotPlanTest {
             List<DesiredServer> instances, List<Slot> slots, String... connected) {
         return SlotPlan.of(
                 SLOTS,
-                "",
-                true,
                 Admission.IMMEDIATE,
                 instances,
                 Set.of(endpoint(200)),
-                slots,
-                slot -> Set.of(connected).contains(slot.name()));
-    }
-
-    private static SlotPlan dynamic(
-            List<DesiredServer> instances, List<Slot> slots, String... connected) {
-        return SlotPlan.of(
-                DYNAMIC,
-                " check inter 500ms",
-                true,
-                Admission.IMMEDIATE,
-                instances,
-                Set.of(),
                 slots,
                 slot -> Set.of(connected).contains(slot.name()));
     }
@@ -205,38 +191,27 @@ class SlotPlanTest {
                 .containsExactly("set server web/srv1 state maint");
     }
 
+    @ParameterizedTest
+    @CsvSource({"keep, 0, false", "keep, 17, true", "drop, 0, true"})
+    void keepsLastServerUntilItsReplacementHasBeenChecked(
+            String onEmpty, int checkStatus, boolean isRemoved) {
+        var replacement = new Slot(3, 2, "srv2", endpoint(2), 4, 0, 1, 1, checkStatus, 0);
+        SlotPlan plan =
+                SlotPlan.of(
+                        service("on_empty: " + onEmpty),
+                        Admission.AFTER_CHECK,
+                        List.of(instance(2)),
+                        Set.of(),
+                        List.of(ready(1, 1), replacement),
+                        _ -> false);
+        assertThat(commands(changes(plan)))
+                .isEqualTo(isRemoved ? List.of("set server web/srv1 state maint") : List.of());
+    }
+
     @Test
     void closesConnectionsOfExpiredInstanceImmediately() {
         assertThat(commands(plan(List.of(), List.of(maintenance(1, 200, 0)), "srv1").cleanups()))
                 .containsExactly("shutdown sessions server web/srv1");
-    }
-
-    /**
-     * A separate command enables the server, because HAProxy 2.6 never sends traffic to a server
-     * that was added with "enabled".
-     */
-    @Test
-    void addsDynamicServerWithAllOptions() {
-        SlotPlan plan = dynamic(List.of(instance(1), instance(2)), List.of(ready(1, 1)));
-        assertThat(commands(plan.additions()))
-                .containsExactly(
-                        "add server web/n1:w2 10.0.0.2:80 id 65537 weight 1 check inter 500ms",
-                        "enable health web/n1:w2",
-                        "set server web/n1:w2 state ready");
-        assertThat(plan.unplaced()).isEmpty();
-    }
-
-    /**
-     * In a rolling update, an instance moves to a new address while its old HAProxy server still
-     * has connections. The new server therefore needs a different name.
-     */
-    @Test
-    void addsSuffixWhenServerNameIsInUse() {
-        Slot old = new Slot(3, 70_000, "n1:w2", endpoint(7), 1, 0, 1, 9, 0, 0);
-        assertThat(
-                        commands(dynamic(List.of(instance(2)), List.of(old), "n1:w2").additions())
-                                .getFirst())
-                .startsWith("add server web/n1:w2.2 10.0.0.2:80 id 70001 ");
     }
 
     @Test
@@ -253,23 +228,6 @@ class SlotPlanTest {
         Slot unused = new Slot(3, 1, "srv1", Endpoint.UNUSED, 5, 0, 1, 5, 0, 0x16);
         assertThat(commands(plan(List.of(), List.of(unused)).removals()))
                 .containsExactly("disable agent web/srv1", "set server web/srv1 state maint");
-    }
-
-    @Test
-    void deletesDynamicServerWithoutConnections() {
-        List<Slot> slots =
-                List.of(ready(1, 1), maintenance(2, 2, 5), maintenance(3, 3, 5), unused(4));
-        SlotPlan plan = dynamic(List.of(), slots, "srv2");
-        assertThat(commands(plan.removals())).containsExactly("set server web/srv1 state maint");
-        assertThat(commands(plan.cleanups()))
-                .containsExactlyInAnyOrder("del server web/srv3", "del server web/srv4");
-    }
-
-    @Test
-    void doesNotAddReturningDynamicServerTwice() {
-        SlotPlan plan = dynamic(List.of(instance(2)), List.of(maintenance(2, 2, 5)));
-        assertThat(commands(plan.additions())).containsExactly("set server web/srv2 state ready");
-        assertThat(plan.cleanups()).isEmpty();
     }
 
     /**

@@ -14,7 +14,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.haproxy.RecordingRuntimeApi;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredServer;
@@ -60,7 +60,7 @@ class StatusBoardTest {
     }
 
     private ObjectNode report(ControllerConfig config, int instanceCount, List<Slot> slots) {
-        var desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
+        var desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
         var servers = new ArrayList<DesiredServer>();
         for (int lastOctet = 1; lastOctet <= instanceCount; lastOctet++) {
             servers.add(new DesiredServer(endpoint(lastOctet), 1, false, "n" + lastOctet + "/web"));
@@ -75,7 +75,7 @@ class StatusBoardTest {
         desired.applyResponse(config.services().getFirst(), response, 1);
         ServiceConfig web = config.services().getFirst();
         ObjectNode status = Json.mapper().createObjectNode().put("inSync", false);
-        status.putArray("services").add(StatusBoard.of(web, desired.view(web), slots, errorRates));
+        status.putArray("services").add(StatusBoard.of(desired.view(web), slots, errorRates));
         return ReportPublisher.bounded(status);
     }
 
@@ -108,7 +108,7 @@ class StatusBoardTest {
     private void sampleCounters(int seconds, String rows) throws IOException {
         String reply = "# pxname,svname,stot,req_tot,hrsp_5xx\n" + rows.replace(' ', '\n');
         errorRates.sample(
-                new RecordingRuntimeApi().reply("show stat -1 6 -1", reply).connect(),
+                new RecordingRuntimeApi().reply("show stat -1 6 -1 no-maint", reply).connect(),
                 SECONDS.toNanos(seconds));
     }
 
@@ -266,12 +266,12 @@ class StatusBoardTest {
                     new ReportPublisher(
                             config.dataDir(),
                             () -> CatalogWatches.clients(config),
-                            () -> report(config, 1, List.of()));
-            Thread running = Thread.ofVirtual().start(publisher);
+                            () -> report(config, 1, List.of()),
+                            Clock.SYSTEM);
+            publisher.start();
             await().atMost(20, SECONDS).until(() -> store.values.containsKey(key));
             assertThat(store.values.get(key)).contains("\"node\":\"lb1\"", "\"state\":\"missing\"");
-            running.interrupt();
-            running.join();
+            publisher.close();
             publisher.withdraw(false);
             assertThat(store.holders).isEmpty();
             assertThat(store.values.get(key)).contains("\"reportedAt\":\"2");

@@ -1,0 +1,31 @@
+package registry.haproxy.config;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.os.DurableFiles;
+
+/** Stores records in JSON files, with the same key names and formats as the configuration file. */
+public final class StoredJson {
+    private static final Logger LOG = LoggerFactory.getLogger(StoredJson.class);
+
+    private StoredJson() {}
+
+    /** Returns the stored value, or null if the file is missing or unreadable. */
+    public static <T> @Nullable T read(Path file, Class<T> type) {
+        try {
+            return Files.exists(file) ? ConfigReader.MAPPER.readValue(file.toFile(), type) : null;
+        } catch (IOException e) {
+            LOG.warn(
+                    "ignoring unreadable file: path={} error=\"{}\"", file, DurableFiles.reason(e));
+            return null;
+        }
+    }
+
+    public static void write(Path file, Object value) throws IOException {
+        AtomicFile.write(file, ConfigReader.MAPPER.writeValueAsBytes(value));
+    }
+}

@@ -1,0 +1,264 @@
+package registry.haproxy.reconcile;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState.View;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.reconcile.ConfigWriter.Contents;
+import registry.haproxy.reconcile.Observation.Validation;
+import registry.haproxy.runtime.HaproxyVersion;
+import registry.haproxy.runtime.MasterCli.Processes;
+import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
+import registry.haproxy.runtime.Worker;
+
+/**
+ * Runs plans against a simulated HAProxy, with random instance changes, edits, slow and failed
+ * validations, slow writes, lost and failed reloads, and reloads by an operator.
+ */
+class PlanTest {
+    private static final long SEED = Long.getLong("registry.seed", 1);
+    private static final List<ConfigRenderer> EDITS =
+            IntStream.range(0, 3).mapToObj(PlanTest::renderer).toList();
+
+    private final SplittableRandom random = new SplittableRandom(SEED);
+    private final Map<String, List<DesiredServer>> desired =
+            new HashMap<>(Map.of("web", List.of(), "db", List.of()));
+    private final Map<String, List<Slot>> servers = new HashMap<>();
+    private ConfigRenderer renderer = EDITS.getFirst();
+    private ReloadState state = new ReloadState(Path.of("/haproxy.cfg"), null, 0);
+    private Contents queued;
+    private Contents onDisk;
+    private Validation validation;
+    private Worker previous;
+    private long pid;
+    private long loaded;
+    private int failed;
+    private long now;
+    private int lastWriter;
+    private int lastEnabledWriter;
+
+    private static ConfigRenderer renderer(int edit) {
+        String text =
+                """
+                services:
+                  web: {bind: ":80", backend: [retries %d]}
+                  db: {bind: ":81", mode: tcp, single_writer: true}
+                """;
+        return new ConfigRenderer(
+                ConfigReader.parse(Path.of("/in.yaml"), text.formatted(edit)),
+                HaproxyVersion.MIN_SUPPORTED);
+    }
+
+    /** Returns an instance. Its port identifies it, and a later writer has a higher port. */
+    private static DesiredServer instance(int port) {
+        return new DesiredServer(
+                new Endpoint(InetAddress.ofLiteral("10.0.0.1"), port), 1, false, "n/" + port);
+    }
+
+    @Test
+    void fileListsCurrentServersInEveryStateAndNeverRestoresAnOldWriter() {
+        for (int pass = 0; pass < 5_000; pass++) {
+            disturb();
+            Plan plan = pass(true);
+            String context = "pass %d with seed %d".formatted(pass, SEED);
+            if (state.onDisk() != null) {
+                assertThat(plan.files().layout().of("web").values())
+                        .as(context)
+                        .containsExactlyInAnyOrderElementsOf(desired.get("web"));
+            }
+            List<Integer> writers = ports("db");
+            assertThat(writers)
+                    .as(context)
+                    .hasSizeLessThan(2)
+                    .allMatch(port -> port >= lastEnabledWriter);
+        }
+        assertThat(state.reloads()).isGreaterThan(5);
+        assertThat(lastEnabledWriter).isGreaterThan(100);
+
+        state = state.withoutRejection();
+        for (int pass = 0; pass < 200; pass++) {
+            pass(false);
+        }
+        assertThat(pass(false).needsReload()).isFalse();
+        desired.forEach((key, instances) -> {
+            assertThat(ports(key))
+                    .containsExactlyInAnyOrderElementsOf(
+                            instances.stream().map(each -> each.endpoint().port()).toList());
+            assertThat(onDisk.layout().of(key).values())
+                    .containsExactlyInAnyOrderElementsOf(instances);
+        });
+    }
+
+    private List<Integer> ports(String backend) {
+        return servers.getOrDefault(backend, List.of()).stream()
+                .filter(Slot::isInService)
+                .map(slot -> slot.endpoint().port())
+                .toList();
+    }
+
+    private void disturb() {
+        switch (random.nextInt(40)) {
+            case 0, 1 ->
+                    desired.put(
+                            "web",
+                            random.ints(random.nextInt(20), 2, 40)
+                                    .distinct()
+                                    .mapToObj(PlanTest::instance)
+                                    .toList());
+            case 2, 3 -> desired.put("db", List.of(instance(++lastWriter + 1)));
+            case 4 -> {
+                renderer = EDITS.get(random.nextInt(EDITS.size()));
+                state = state.withoutRejection();
+            }
+            case 5 -> load();
+            default -> {}
+        }
+    }
+
+    private Plan pass(boolean isFaulty) {
+        now += Duration.ofMillis(200).toNanos();
+        Worker worker =
+                pid == 0
+                        ? null
+                        : new Worker(
+                                pid,
+                                loaded,
+                                Optional.empty(),
+                                Map.copyOf(servers),
+                                Map.copyOf(servers),
+                                Set.of(),
+                                Map.of(),
+                                isFaulty && random.nextBoolean());
+        var written =
+                onDisk == null
+                        ? new ConfigWriter.Written(0, null, null)
+                        : new ConfigWriter.Written(
+                                onDisk.structure().version(), onDisk.layout(), null);
+        var seen =
+                new Observation(
+                        worker,
+                        previous,
+                        true,
+                        new Processes(1, failed, Set.of(pid), Set.of()),
+                        written,
+                        validation);
+        List<View> views =
+                renderer.config().services().stream()
+                        .map(service ->
+                                new View(
+                                        service,
+                                        true,
+                                        desired.get(service.key()),
+                                        Set.of(),
+                                        List.of(),
+                                        Set.of(),
+                                        null,
+                                        null,
+                                        false))
+                        .toList();
+        var plan = new Plan(renderer, views, true, seen, state, now);
+        state = plan.reload();
+        previous = worker;
+        queued = plan.files();
+        plan.changes().forEach(this::apply);
+        for (SlotPlan handover : plan.safeHandovers()) {
+            if (handover.removals().isEmpty()) {
+                handover.additions().forEach(this::apply);
+                lastEnabledWriter = desired.get("db").getFirst().endpoint().port();
+            }
+        }
+        if (state.action() == ReloadState.Action.VALIDATE) {
+            validation = null;
+        } else if (validation == null && random.nextInt(3) == 0) {
+            validation = new Validation(isFaulty && random.nextInt(5) == 0 ? "invalid" : null);
+        }
+        if (state.action() == ReloadState.Action.RELOAD || pid == 0) {
+            switch (isFaulty ? random.nextInt(5) : 2) {
+                case 0 -> failed++;
+                case 1 -> {}
+                default -> load();
+            }
+        }
+        if (queued != null && random.nextInt(3) == 0) {
+            onDisk = queued;
+        }
+        return plan;
+    }
+
+    /** Starts a new worker from the file. */
+    private void load() {
+        if (onDisk == null) {
+            return;
+        }
+        pid++;
+        failed = 0;
+        loaded = onDisk.structure().version();
+        onDisk.structure()
+                .backends()
+                .forEach((key, backend) ->
+                        servers.put(
+                                key,
+                                IntStream.rangeClosed(1, backend.slots())
+                                        .mapToObj(number -> {
+                                            DesiredServer instance =
+                                                    onDisk.layout().of(key).get(number);
+                                            return slot(
+                                                    number,
+                                                    instance == null
+                                                            ? Endpoint.UNUSED
+                                                            : instance.endpoint(),
+                                                    instance != null);
+                                        })
+                                        .toList()));
+    }
+
+    private static Slot slot(int number, Endpoint endpoint, boolean isInService) {
+        return new Slot(
+                1,
+                number,
+                "srv" + number,
+                endpoint,
+                isInService ? 0 : 1,
+                isInService ? 2 : 0,
+                1,
+                9,
+                0,
+                0);
+    }
+
+    private void apply(SlotChange change) {
+        for (SlotChange.Command command : change.commands()) {
+            String[] words = command.text().split("[ /]");
+            if (words[0].equals("set")) {
+                List<Slot> slots = new ArrayList<>(servers.get(words[2]));
+                Slot slot = slots.get(Integer.parseInt(words[3].substring(3)) - 1);
+                slots.set(
+                        slot.id() - 1,
+                        words[4].equals("addr")
+                                ? slot(
+                                        slot.id(),
+                                        new Endpoint(
+                                                InetAddress.ofLiteral(words[5]),
+                                                Integer.parseInt(words[7])),
+                                        slot.isInService())
+                                : slot(slot.id(), slot.endpoint(), words[5].equals("ready")));
+                servers.put(words[2], slots);
+            }
+        }
+    }
+}
