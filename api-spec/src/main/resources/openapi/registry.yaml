@@ -2150,7 +2150,7 @@ paths:
       tags: [operator]
       summary: Remove a Raft peer
       description: |-
-        Removes a failed server from the Raft configuration. Specify either `id` or `address`.
+        Removes a server from the Raft configuration, if a responsive quorum remains. A live server is not added again for a minute. Specify either `id` or `address`.
 
         Required ACL: `operator:write`.
       parameters:

@@ -163,7 +163,7 @@ final class ClusterComponents {
                                 stateMachine,
                                 transport,
                                 members,
-                                storage.needsClusterDiscovery(membership),
+                                membership.hasSeeds(),
                                 new RaftMetrics(metrics));
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);

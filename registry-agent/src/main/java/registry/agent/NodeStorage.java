@@ -57,38 +57,46 @@ final class NodeStorage {
         keyring =
                 Keyring.of(
                         config.gossip().security(), directory.persistentFile("serf/local.keyring"));
+        String configuredId = migration.nodeId(config.node().id());
         GossipMembership member = null;
         Database database;
         try {
-            database = Database.open(config, directory.path());
+            database = Database.open(config, directory.path(), configuredId);
         } catch (DamagedDatabaseException e) {
             status.starting(
                     "the local database is damaged and will be replaced when a leader is reachable");
             var recovery = new DatabaseRecovery(config, directory.path(), e);
             member = recovery.run(this::gossip, tls, keyring);
-            database = Database.open(config, directory.path());
+            database = Database.open(config, directory.path(), configuredId);
         }
         recovered = member;
         closer.register(database.store);
         raftStorage = database.raftStorage;
-        localStore = new LocalStore(database.store);
-        node = config.catalogNode(localStore.nodeId(migration.nodeId(config.node().id())));
+        localStore = database.localStore;
+        node = config.catalogNode(database.nodeId);
     }
 
-    private record Database(NodeStore store, @Nullable RaftStorage raftStorage) {
+    private record Database(
+            NodeStore store,
+            LocalStore localStore,
+            String nodeId,
+            @Nullable RaftStorage raftStorage) {
         /**
          * Opens the database.
          *
          * @throws DamagedDatabaseException if data is corrupt or missing
          */
-        static Database open(AgentConfig config, Path dataDir) throws IOException {
+        static Database open(AgentConfig config, Path dataDir, String configuredId)
+                throws IOException {
             NodeStore store = NodeStore.open(dataDir);
             try {
+                var localStore = new LocalStore(store);
+                String nodeId = localStore.nodeId(configuredId);
                 return new Database(
                         store,
-                        config.node().server()
-                                ? new RaftStorage(store, dataDir, config.node().name())
-                                : null);
+                        localStore,
+                        nodeId,
+                        config.node().server() ? new RaftStorage(store, dataDir, nodeId) : null);
             } catch (IOException | RuntimeException e) {
                 store.close();
                 throw e;
@@ -107,17 +115,12 @@ final class NodeStorage {
             return recovered;
         }
         GossipMembership gossip = gossip(node.id());
-        if (needsClusterDiscovery(gossip)) {
+        if (raftStorage != null && !raftStorage.hasPeers() && gossip.hasSeeds()) {
             gossip.open();
         } else {
             gossip.openInBackground();
         }
         return gossip;
-    }
-
-    /** Returns whether this is a server that has seed addresses but no stored Raft peers. */
-    boolean needsClusterDiscovery(GossipMembership gossip) {
-        return raftStorage != null && !raftStorage.hasPeers() && gossip.hasSeeds();
     }
 
     private GossipMembership gossip(String nodeId) {

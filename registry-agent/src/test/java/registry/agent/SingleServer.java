@@ -48,7 +48,7 @@ public final class SingleServer implements AutoCloseable {
 
     private Consensus start(ServerConfig config, StateMachine stateMachine) {
         try {
-            RaftStorage raftStorage = new RaftStorage(store, config.dataDir(), config.nodeName());
+            RaftStorage raftStorage = new RaftStorage(store, config.dataDir(), config.nodeId());
             transport = new Transport(raftStorage::clusterId, null);
             return new ClusterConsensus(
                     raftStorage,

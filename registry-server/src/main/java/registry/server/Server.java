@@ -1,8 +1,11 @@
 package registry.server;
 
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
@@ -24,6 +27,7 @@ import registry.rpc.membership.MembershipView;
 import registry.server.acl.AclFeature;
 import registry.server.acl.PrimaryDatacenter;
 import registry.server.catalog.CatalogOp;
+import registry.server.catalog.CatalogTable;
 import registry.server.config.ServerConfig;
 import registry.server.dedup.RetryFence;
 import registry.server.feature.EndpointSpec;
@@ -34,6 +38,7 @@ import registry.server.fsm.Fsm;
 import registry.server.fsm.GuardedOp;
 import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
+import registry.server.health.summary.ClusterFindings;
 import registry.server.leader.LeaderLoop;
 import registry.server.leader.MemoryAdmissionControl;
 import registry.server.leader.RepeatedTagsLimit;
@@ -129,8 +134,11 @@ public final class Server implements ServerClient, AutoCloseable {
                         this.consensus,
                         members,
                         this,
-                        FieldLimits.enforcedOn(new RepeatedTagsLimit(proposer, store)),
-                        proposer,
+                        FieldLimits.enforcedOn(
+                                new RepeatedTagsLimit(
+                                        reportingClientWrites(proposer, this::isClientWrite),
+                                        store)),
+                        reportingClientWrites(proposer, op -> op instanceof RestoreOp.Commit),
                         fsm::time,
                         clock,
                         Fsm.TABLES,
@@ -173,6 +181,30 @@ public final class Server implements ServerClient, AutoCloseable {
                 }
                 return result;
             }
+        };
+    }
+
+    /** Returns a proposer that calls {@link Consensus#beforeClientWrite} for matching commands. */
+    private Proposer reportingClientWrites(Proposer log, Predicate<Op<?>> isClientWrite) {
+        return new Proposer() {
+            @Override
+            public <R> R propose(Op<R> op) {
+                if (isClientWrite.test(op)) {
+                    consensus.beforeClientWrite();
+                }
+                return log.propose(op);
+            }
+        };
+    }
+
+    /** Returns false for the commands that an agent's anti-entropy repeats in any cluster. */
+    private boolean isClientWrite(Op<?> op) {
+        return switch (op) {
+            case CatalogOp.Register register -> !register.byAgent();
+            case CatalogOp.Deregister(CatalogDeregistration target) ->
+                    CatalogTable.check(store.current(), target.node(), HealthCheck.SERF_HEALTH)
+                            == null;
+            default -> true;
         };
     }
 
@@ -279,6 +311,11 @@ public final class Server implements ServerClient, AutoCloseable {
                 .map(Consensus.Peer::address)
                 .filter(address -> !address.isEmpty())
                 .toList();
+    }
+
+    @Override
+    public Optional<String> clusterProblem() {
+        return ClusterFindings.withoutState(consensus.statuses(), allowsAnonymous, Instant.now());
     }
 
     @Override

@@ -43,7 +43,7 @@ final class ClusterIdentityIT {
 
     /**
      * How long a client agent's servers must be unreachable before the agent may switch to an
-     * unrelated cluster. The value matches {@code ClusterSelector.ADOPTION_TIMEOUT}.
+     * unrelated cluster. The value matches {@code ClusterSelector.SILENCE_TIMEOUT}.
      */
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
 
@@ -91,7 +91,7 @@ final class ClusterIdentityIT {
     }
 
     @Test
-    void clientKeepsItsClusterUntilItLeaves() throws Exception {
+    void clientKeepsItsClusterUntilItsJoinAddressesChange() throws Exception {
         try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
@@ -100,17 +100,14 @@ final class ClusterIdentityIT {
             eventually().untilAsserted(() -> assertReportsTwoClusters(client));
             eventually().untilAsserted(() -> assertReportsTwoClusters(server));
 
-            // Restart the client with the stray server as its only join address, while the
-            // production server is down. The client has stored the ID of the production cluster,
-            // so it must not switch to the stray cluster.
-            cluster.kill(List.of(server, client));
-            client.agent().reconfigure("retry_join", List.of(stray.address()));
+            assertThat(server.cli("status").all())
+                    .contains("voters: s1 at", "voters: stray at", "last index");
+            client.kill();
             client.spawn();
-            eventually().until(() -> aliveMembers(client).contains("stray"));
-            server.spawn();
             awaitCluster(client, "production", "stray");
 
-            client.leave();
+            client.kill();
+            client.agent().reconfigure("retry_join", List.of(stray.address()));
             client.spawn();
             awaitCluster(client, "stray", "production");
         }
@@ -132,12 +129,65 @@ final class ClusterIdentityIT {
             }
             assertThat(clusterOf(client)).isEqualTo("recovered");
             assertThat(tryLock(client)).isFalse();
+
+            // One command on one server overrides the claim, and the old cluster has all its data.
+            Files.delete(oldServers.getFirst().agent().dataDir().resolve("raft/suspended"));
+            eventually().untilAsserted(() -> assertAllUse(oldServers, "production"));
+            assertThat(clusterOf(client)).isEqualTo("recovered");
+        }
+    }
+
+    @Test
+    void clusterWithALeaderRejectsARecoveryAndAdmitsACloneAsANewServer() throws Exception {
+        try (Cluster cluster = startProduction(Cluster.of(3))) {
+            Node stale = cluster.node("s3");
+            stale.kill();
+            setClusterName(cluster.node("s1"), "newer");
+            Node clone =
+                    cluster.prepareGuest(
+                            "clone",
+                            cluster.addHost(),
+                            Map.of(
+                                    "server",
+                                    true,
+                                    "node_id",
+                                    "44444444-4444-4444-4444-444444444444",
+                                    "retry_join",
+                                    List.of(cluster.node("s1").address())));
+            clone.copyDataFrom(stale);
+
+            stale.writePeersJson();
+            stale.spawn();
+            clone.spawn();
+
+            eventually().untilAsserted(() -> assertAllUse(cluster.servers(), "newer"));
+            assertThat(stale.agent().dataDir().resolve("raft/peers.json.rejected")).exists();
+            eventually()
+                    .until(() -> JSON.readTree(get(stale, "/v1/status/peers").body()).size() == 4);
+            assertAllUse(List.of(clone), "newer");
+            assertThat(clone.agent().dataDir()).isDirectoryContaining("glob:**/set-aside-*");
+        }
+    }
+
+    /** The first server has no join address, so it bootstraps before it hears from the others. */
+    @Test
+    void reinstalledFirstServerJoinsItsFormerCluster() throws Exception {
+        try (Cluster cluster = startProduction(Cluster.of(3))) {
+            Node first = cluster.node("s1");
+            first.kill();
+            first.wipe();
+            first.agent().reconfigure("bootstrap_expect", 1);
+            first.agent().reconfigure("retry_join", List.of());
+
+            first.spawn();
+
+            eventually().untilAsserted(() -> assertAllUse(cluster.servers(), "production"));
         }
     }
 
     @Tag("soak")
     @Test
-    void clientRejectsRequestsWhileOnlyAStrayServerResponds() throws Exception {
+    void clientMovesToAJoinedClusterOnlyAfterItsOwnHasStopped() throws Exception {
         try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
@@ -145,24 +195,10 @@ final class ClusterIdentityIT {
             join(client, stray);
             eventually().untilAsserted(() -> assertReportsTwoClusters(client));
 
+            consistently(() -> assertThat(clusterOf(client)).isEqualTo("production"));
+
             server.kill();
 
-            // The client must not switch to the stray cluster, even though the production server
-            // is now down. The client has seen both servers running at the same time, so the stray
-            // server cannot be a replacement for the production server.
-            consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
-            client.kill();
-            client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
-            client.spawn();
-            eventually().until(() -> aliveMembers(client).contains("stray"));
-            consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
-            assertThat(put(client, "/v1/kv/misdirected", "").isOk()).isFalse();
-            assertThat(get(stray, "/v1/kv/misdirected").status()).isEqualTo(404);
-            assertReportsTwoClusters(client);
-
-            client.leave();
-            client.agent().reconfigure("retry_join", List.of(stray.address()));
-            client.spawn();
             awaitCluster(client, "stray", "production");
         }
     }
@@ -345,13 +381,12 @@ final class ClusterIdentityIT {
             oldServers.forEach(Node::spawn);
             oldServers.forEach(ClusterIdentityIT::awaitSuperseded);
 
-            client.leave();
             cluster.kill(cluster.servers());
             recovered.wipe();
             for (Node server : oldServers) {
-                Files.delete(server.agent().dataDir().resolve("raft/replaced-by"));
+                Files.delete(server.agent().dataDir().resolve("raft/suspended"));
             }
-            cluster.nodes().forEach(Node::spawn);
+            cluster.servers().forEach(Node::spawn);
 
             eventually().untilAsserted(() -> assertAllUse(cluster.nodes(), "production"));
         }
@@ -514,7 +549,7 @@ final class ClusterIdentityIT {
     private static void awaitSuperseded(Node server) {
         eventually()
                 .untilAsserted(() -> {
-                    assertThat(server.agent().log())
+                    assertThat(server.cli("status").all())
                             .contains("replaced by a recovery with peers.json");
                     assertThat(clusterOf(server)).isNotEqualTo("production");
                 });

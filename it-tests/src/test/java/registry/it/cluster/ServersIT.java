@@ -176,8 +176,6 @@ final class ServersIT {
                 .untilAsserted(() ->
                         assertThat(getBody(leader, "/v1/operator/autopilot/health"))
                                 .contains("\"FailureTolerance\":1"));
-        assertThat(next.cli("operator", "raft", "remove-peer", "-id=" + id).all())
-                .contains("is alive and would be added again");
         Node dead = initialServersExcept(next).getFirst();
         dead.kill();
         await().atMost(TIMEOUT)
@@ -193,6 +191,30 @@ final class ServersIT {
         assertThat(voters(next)).isEqualTo(addresses(initialServersExcept(dead)));
         dead.restart();
         awaitVoters(initialServers());
+    }
+
+    @Test
+    void removedLiveServerKeepsItsDataAndIsAddedAgainLater() {
+        Node removed = cluster.awaitLeader();
+        List<Node> others = initialServersExcept(removed);
+        String before = raftId(removed);
+        await().atMost(TIMEOUT)
+                .until(() ->
+                        removed.cli("operator", "raft", "remove-peer", "-id=" + before).exit()
+                                == 0);
+
+        awaitWrite(others);
+        await().during(Duration.ofSeconds(3))
+                .atMost(TIMEOUT)
+                .until(() ->
+                        !getBody(others.getFirst(), "/v1/operator/raft/configuration")
+                                .contains(removed.address() + ":"));
+
+        // The restart ends the delay, which only the former leader measures.
+        removed.kill();
+        removed.restart();
+        awaitVoters(initialServers());
+        assertThat(raftId(removed)).isEqualTo(before);
     }
 
     private static List<Node> initialServers() {

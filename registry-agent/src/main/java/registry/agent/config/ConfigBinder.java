@@ -124,7 +124,6 @@ record ConfigBinder(
                             autopilot.getString("upgrade_version_tag"),
                             0,
                             0);
-            options.deadServerDelay = autopilot.getDuration("dead_server_delay");
         });
     }
 

@@ -40,7 +40,7 @@ import registry.server.storage.RowBackups;
  *
  * <ol>
  *   <li>Read the {@link RowBackups}, which are stored outside the database. They contain the node
- *       ID, the API registrations and, on a server, the cluster ID and the peer addresses.
+ *       ID, the API registrations and, on a server, the cluster ID and whether it has peers.
  *   <li>If this is the cluster's only server, fail with instructions for the operator, because
  *       there is no replica to recover from.
  *   <li>Join gossip and retry a linearizable read until it succeeds. This proves that the same
@@ -90,8 +90,8 @@ public final class DatabaseRecovery {
     }
 
     /**
-     * Returns whether this is the cluster's only server. The result is based on the backup of the
-     * peer addresses. If there is no such backup, it is based on the agent's configuration.
+     * Returns whether this is the cluster's only server. If the backups do not record this, the
+     * result is based on the agent's configuration.
      */
     private boolean isOnlyServer() {
         boolean isConfiguredAsOnlyServer =
@@ -161,8 +161,7 @@ public final class DatabaseRecovery {
                 if (config.node().server()) {
                     // Store the cluster ID with an empty peer list, so that the server waits for
                     // the leader to add it.
-                    new RaftStorage(store, stagingDir, config.node().name())
-                            .bind(clusterId, List.of());
+                    new RaftStorage(store, stagingDir, id).bind(clusterId, List.of());
                 }
                 store.syncTo(store.mark());
             }

@@ -13,7 +13,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.SortedMap;
@@ -298,8 +297,8 @@ public final class GossipMembership implements Membership {
     }
 
     @Override
-    public Optional<Peer> conflictingMember() {
-        return membership.olderNameHolder().map(MemberRecord::peer);
+    public List<String> joinAddresses() {
+        return seeds.names();
     }
 
     private void awaitAcceptance() throws IOException {

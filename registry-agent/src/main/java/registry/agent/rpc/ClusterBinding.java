@@ -4,26 +4,27 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.agent.rpc.ClusterSelector.Selection;
 import registry.api.json.Json;
 import registry.common.os.BackgroundWriter;
 import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.rpc.encryption.Keyring;
+import registry.rpc.membership.ClusterSelector;
+import registry.rpc.membership.ClusterSelector.Selection;
 import registry.rpc.membership.MembershipView;
-import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerIdentityPoller;
+import registry.rpc.membership.ServerStatus;
+import registry.rpc.membership.ServerStatusPoller;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 
@@ -33,28 +34,30 @@ import registry.rpc.transport.TransportTls;
  * servers of that cluster.
  *
  * <p>This class is idle while gossip shows live servers of the agent's cluster and of no other
- * cluster. Otherwise a background thread polls each server for its identity and passes the results
- * to {@link ClusterSelector}.
+ * cluster. Otherwise it polls each server for its status and passes the results to {@link
+ * ClusterSelector}.
  */
 public final class ClusterBinding implements AutoCloseable {
     /** The file with the cluster ID, relative to the data directory. */
     public static final String FILE = "serf/cluster.json";
 
-    private static final long POLL_INTERVAL_MILLIS = 500;
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
     private static final Logger log = LoggerFactory.getLogger(ClusterBinding.class);
 
     private final @Nullable Path file;
     private final MembershipView members;
     private final ClusterSelector selector;
     private final Transport transport;
-    private final ServerIdentityPoller monitor;
-    private final Semaphore changed = new Semaphore(0);
+    private final ServerStatusPoller monitor;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
-    private final Thread thread = Thread.ofVirtual().name("cluster-binding").unstarted(this::run);
+    private final Loop loop = new Loop("cluster-binding", Clock.SYSTEM, this::step);
     private final BackgroundWriter fileWriter =
             new BackgroundWriter("cluster-file", Clock.SYSTEM, this::write);
 
-    private volatile Selection selection;
+    private volatile String clusterId;
+
+    /** Whether the last step stopped polling the servers. */
+    private boolean isSettled;
 
     /** The RPC addresses of the voters, as the cluster's servers last reported them. */
     private volatile List<String> voters;
@@ -83,13 +86,14 @@ public final class ClusterBinding implements AutoCloseable {
         this.file = file;
         this.members = members;
         stored = read(file);
-        selection = stored.selection();
         voters = stored.voters();
-        selector = new ClusterSelector(selection, System.nanoTime());
+        selector =
+                new ClusterSelector(stored.selection(), members.joinAddresses(), System.nanoTime());
+        clusterId = selector.clusterId();
         transport = new Transport(this::clusterId, tls, keys);
-        monitor = new ServerIdentityPoller(transport, datacenter, nodeId, changed::release);
-        members.onChange(changed::release);
-        thread.start();
+        monitor = new ServerStatusPoller(transport, datacenter, nodeId, "", loop::wake);
+        members.onChange(loop::wake);
+        loop.start();
     }
 
     private static Stored read(@Nullable Path file) {
@@ -110,7 +114,7 @@ public final class ClusterBinding implements AutoCloseable {
 
     /** Returns the ID of the agent's cluster, or an empty string until one has been selected. */
     public String clusterId() {
-        return selection.clusterId();
+        return clusterId;
     }
 
     /**
@@ -130,8 +134,7 @@ public final class ClusterBinding implements AutoCloseable {
      * from registering in the catalog at a time when no other member could detect its failure.
      */
     Map<String, MembershipView.State> serverAddresses() {
-        Map<String, MembershipView.State> addresses =
-                ServerIdentityPoller.proposedAddresses(members);
+        Map<String, MembershipView.State> addresses = ServerStatusPoller.proposedAddresses(members);
         if (members.all().size() > 1) {
             voters.forEach(address -> addresses.putIfAbsent(address, MembershipView.State.FAILED));
         }
@@ -143,7 +146,7 @@ public final class ClusterBinding implements AutoCloseable {
         List<String> sorted = addresses.stream().sorted().toList();
         if (!sorted.isEmpty() && !sorted.equals(voters)) {
             voters = sorted;
-            changed.release();
+            loop.wake();
         }
     }
 
@@ -156,90 +159,66 @@ public final class ClusterBinding implements AutoCloseable {
         listener.run();
     }
 
-    /**
-     * Returns a description of the problem if servers respond but none of them belongs to this
-     * agent's cluster.
-     */
+    /** Returns a description of the problem if servers respond but this agent cannot use them. */
     Optional<String> problem() {
-        List<ServerIdentity> responding =
-                monitor.responses().stream().map(ServerIdentityPoller.Response::server).toList();
-        String localClusterId = clusterId();
-        if (responding.isEmpty()
-                || !localClusterId.isEmpty()
-                        && responding.stream()
-                                .anyMatch(server -> server.clusterId().equals(localClusterId))) {
+        List<ServerStatus> responding = monitor.responses();
+        String selected = clusterId;
+        List<ServerStatus> own =
+                responding.stream()
+                        .filter(server ->
+                                !selected.isEmpty() && server.clusterId().equals(selected))
+                        .toList();
+        if (responding.isEmpty() || own.stream().anyMatch(ServerStatus::isServing)) {
             return Optional.empty();
+        }
+        if (!own.isEmpty()) {
+            return own.stream()
+                    .map(ServerStatus::problem)
+                    .filter(text -> !text.isEmpty())
+                    .findFirst();
         }
         String others =
                 responding.stream()
                         .filter(server -> !server.clusterId().isEmpty())
-                        .map(server ->
+                        .map(status ->
                                 "%s (%s) belongs to cluster %s"
                                         .formatted(
-                                                server.name(),
-                                                server.address(),
-                                                server.clusterId()))
+                                                status.server().name(),
+                                                status.server().address(),
+                                                status.clusterId()))
                         .sorted()
                         .collect(Collectors.joining(", "));
         if (others.isEmpty()) {
             return Optional.of("the reachable servers have not formed a cluster yet");
         }
         return Optional.of(
-                localClusterId.isEmpty()
+                selected.isEmpty()
                         ? ("this agent cannot determine which cluster to use: %s. Set retry_join to the "
                                         + "servers of a single cluster")
                                 .formatted(others)
                         : ("this agent belongs to cluster %s, but no server of that cluster "
                                         + "responds. These servers do respond: %s. "
-                                        + "To move this agent to another cluster, run "
-                                        + "\"registry leave\", "
-                                        + "set retry_join to the new cluster's servers, and "
-                                        + "start the agent again")
-                                .formatted(localClusterId, others));
+                                        + "To move this agent to another cluster, "
+                                        + "set retry_join to that cluster's servers, and "
+                                        + "restart the agent")
+                                .formatted(selected, others));
     }
 
-    private void run() {
-        try {
-            boolean wasSettled = false;
-            while (true) {
-                if (wasSettled) {
-                    // The servers were not polled while this thread was idle. Restart the
-                    // timeouts, so that the idle period does not count as time without a response.
-                    selector.markLocalServersAlive(System.nanoTime());
-                }
-                wasSettled = updateOrLog();
-                if (wasSettled) {
-                    changed.acquire();
-                } else {
-                    changed.tryAcquire(POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
-                }
-                changed.drainPermits();
-            }
-        } catch (InterruptedException closed) {
-            monitor.close();
+    private Duration step(long now) {
+        if (isSettled) {
+            selector.markServersAlive(now);
         }
-    }
-
-    private boolean updateOrLog() {
-        try {
-            return update();
-        } catch (RuntimeException e) {
-            log.error("failed to select a cluster", e);
-            return false;
-        }
-    }
-
-    /**
-     * Updates this agent's cluster selection. Returns true if the servers need not be polled again
-     * until the gossip membership changes.
-     */
-    private boolean update() {
         List<MembershipView.Peer> all = members.all();
-        selector.update(all, members.joinTargets(), monitor.responses(), System.nanoTime());
-        String before = clusterId();
-        selection = selector.selection();
-        if (!clusterId().equals(before)) {
+        selector.update(
+                new ClusterSelector.View(
+                        all, members.joinAddresses(), members.joinTargets(), monitor.responses()),
+                now);
+        Selection selection = selector.selection();
+        if (!selection.clusterId().equals(stored.selection().clusterId())) {
             voters = List.of();
+        }
+        if (!selector.clusterId().equals(clusterId)) {
+            clusterId = selector.clusterId();
             listeners.forEach(Runnable::run);
         }
         var next = new Stored(selection, voters);
@@ -247,9 +226,9 @@ public final class ClusterBinding implements AutoCloseable {
             stored = next;
             fileWriter.request();
         }
-        boolean isSettled = selector.isSettled(all);
+        isSettled = selector.isSettled(all);
         monitor.poll(isSettled ? Set.of() : serverAddresses().keySet());
-        return isSettled;
+        return isSettled ? Loop.UNTIL_WOKEN : POLL_INTERVAL;
     }
 
     private void write() throws IOException {
@@ -259,17 +238,12 @@ public final class ClusterBinding implements AutoCloseable {
     }
 
     /**
-     * Stops the background thread and clears the stored cluster ID, so that the agent selects a
-     * cluster again when it next starts. Waits for the write to the cluster file.
+     * Stops polling and clears the stored cluster ID, so that the agent selects a cluster again
+     * when it next starts. Waits for the write to the cluster file.
      */
     public void forget() {
-        thread.interrupt();
-        try {
-            thread.join();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-
+        loop.close();
+        monitor.close();
         stored = Stored.NONE;
         fileWriter.request();
         fileWriter.close();
@@ -277,7 +251,8 @@ public final class ClusterBinding implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.interrupt();
+        loop.close();
+        monitor.close();
         fileWriter.close();
         transport.close();
     }

@@ -25,7 +25,7 @@ import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcProtocols;
 import registry.rpc.RpcTarget;
 import registry.rpc.membership.MembershipView;
-import registry.rpc.membership.ServerIdentityPoller;
+import registry.rpc.membership.ServerStatusPoller;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
@@ -164,7 +164,7 @@ public class RpcClient extends RetryingServerClient {
             @Nullable ClusterBinding binding) {
         this(
                 binding == null
-                        ? () -> ServerIdentityPoller.proposedAddresses(members)
+                        ? () -> ServerStatusPoller.proposedAddresses(members)
                         : binding::serverAddresses,
                 members::isJoining,
                 () -> members.all().size(),

@@ -3,7 +3,6 @@ package registry.agent.token;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -44,8 +43,13 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     @Override
-    public Optional<Peer> conflictingMember() {
-        return members.conflictingMember();
+    public List<String> joinAddresses() {
+        return members.joinAddresses();
+    }
+
+    @Override
+    public boolean isJoining() {
+        return members.isJoining();
     }
 
     @Override

@@ -1,7 +1,6 @@
 package registry.rpc.membership;
 
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
@@ -35,9 +34,6 @@ public interface MembershipView {
      */
     String CLUSTER_ID = "cluster_id";
 
-    /** The metadata key for a server's ID in the Raft configuration. */
-    String RAFT_ID = "raft_id";
-
     /**
      * The metadata key for the validity period of a member's TLS certificate. A member that uses
      * several certificates reports the one that expires first.
@@ -55,8 +51,7 @@ public interface MembershipView {
      *
      * @param rpcPort the server's RPC port, or 0 for a client agent
      * @param tags the tags that {@code /v1/agent/members} reports
-     * @param facts the internal metadata that members exchange, such as a server's {@code raft_id},
-     *     {@code cluster_id} and {@code expect}
+     * @param facts the internal metadata that members exchange, such as {@code cluster_id}
      */
     record Peer(
             String id,
@@ -123,12 +118,9 @@ public interface MembershipView {
         return Set.of();
     }
 
-    /**
-     * Returns the agent that was already using this node's name or ID, or empty if no such agent
-     * has responded.
-     */
-    default Optional<Peer> conflictingMember() {
-        return Optional.empty();
+    /** Returns this agent's join addresses as they were given, without resolving host names. */
+    default List<String> joinAddresses() {
+        return List.of();
     }
 
     /** Returns whether this node has just started and has not discovered the other members yet. */

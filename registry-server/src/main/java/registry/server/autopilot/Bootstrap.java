@@ -8,7 +8,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import registry.server.autopilot.ServerMetadata.BootstrapVote;
+import registry.rpc.membership.BootstrapVote;
+import registry.rpc.membership.ServerStatus;
 
 /**
  * The protocol by which a server without a cluster joins an existing one or bootstraps a new one.
@@ -35,26 +36,19 @@ import registry.server.autopilot.ServerMetadata.BootstrapVote;
  *
  * <p>A vote must be unanimous and is never changed. Two votes that share a voter therefore cannot
  * both succeed, even if servers have different or outdated views of each other. Conflicting votes,
- * different {@code bootstrap_expect} values and multiple clusters result in {@link Step.Conflict}.
+ * different {@code bootstrap_expect} values and multiple clusters need an operator.
  */
 final class Bootstrap {
-    sealed interface Step {
-        /** The instruction to wait and try again later. */
-        record Wait(String reason) implements Step {}
-
-        record Vote(BootstrapVote vote) implements Step {}
-
-        /**
-         * The instruction to start Raft. It is returned when all initial voters have cast the same
-         * bootstrap vote, or when the cluster that this server voted for is already running.
-         */
-        record StartRaft() implements Step {}
-
-        /** The instruction to join an existing cluster, whose leader then adds this server. */
-        record Join(String clusterId) implements Step {}
-
-        /** A conflict that an operator must resolve. */
-        record Conflict(String reason) implements Step {}
+    /**
+     * The part of a server's status that matters here.
+     *
+     * @param clusterId the server's cluster, or an empty string until it has one
+     */
+    record Participant(String raftId, String clusterId, int expect, BootstrapVote vote) {
+        static Participant of(ServerStatus status) {
+            return new Participant(
+                    status.raftId(), status.clusterId(), status.expect(), status.vote());
+        }
     }
 
     private Bootstrap() {}
@@ -68,46 +62,46 @@ final class Bootstrap {
      *     Used only if {@code bootstrap_expect} is 1.
      * @param newId generates the ID of a new cluster
      */
-    static Step next(
-            ServerMetadata self,
-            Collection<ServerMetadata> others,
+    static Action next(
+            Participant self,
+            Collection<Participant> others,
             boolean mayBootstrapAlone,
             Supplier<String> newId) {
         Set<String> clusters =
                 others.stream()
-                        .map(ServerMetadata::clusterId)
+                        .map(Participant::clusterId)
                         .filter(id -> !id.isEmpty())
                         .collect(Collectors.toSet());
         if (self.vote().isCast()) {
             return afterVote(self, others, clusters);
         }
         if (clusters.size() == 1) {
-            return new Step.Join(clusters.iterator().next());
+            return new Action.Join(clusters.iterator().next());
         }
         if (clusters.size() > 1) {
-            return new Step.Conflict(
+            return conflict(
                     ("cannot choose a cluster to join because the gossip pool contains "
                                     + "multiple clusters: %s")
                             .formatted(clusters));
         }
         if (self.expect() == 1) {
             return mayBootstrapAlone
-                    ? new Step.Vote(new BootstrapVote(newId.get(), List.of(self.raftId())))
-                    : new Step.Wait("looking for an existing cluster before bootstrapping");
+                    ? new Action.Vote(new BootstrapVote(newId.get(), List.of(self.raftId())))
+                    : waitFor("looking for an existing cluster before bootstrapping");
         }
         return chooseVote(self, others, newId);
     }
 
-    private static Step afterVote(
-            ServerMetadata self, Collection<ServerMetadata> others, Set<String> clusters) {
+    private static Action afterVote(
+            Participant self, Collection<Participant> others, Set<String> clusters) {
         BootstrapVote localVote = self.vote();
         if (clusters.contains(localVote.clusterId())) {
-            return new Step.StartRaft();
+            return new Action.StartRaft();
         }
         Set<String> missing = new HashSet<>(localVote.initialVoters());
         missing.remove(self.raftId());
         boolean hasConflict = false;
-        for (ServerMetadata other : others) {
+        for (Participant other : others) {
             if (other.vote().equals(localVote)) {
                 missing.remove(other.raftId());
             } else if (localVote.initialVoters().contains(other.raftId())) {
@@ -115,32 +109,32 @@ final class Bootstrap {
             }
         }
         if (missing.isEmpty()) {
-            return new Step.StartRaft();
+            return new Action.StartRaft();
         }
         if (hasConflict && clusters.size() == 1) {
-            return new Step.Join(clusters.iterator().next());
+            return new Action.Join(clusters.iterator().next());
         }
         return hasConflict
-                ? new Step.Conflict(
+                ? conflict(
                         "servers have voted to bootstrap different clusters; stop the servers "
                                 + "that should not be in this cluster and remove their data directories")
-                : new Step.Wait(
+                : waitFor(
                         "bootstrap votes are still missing from %d of %d initial voters"
                                 .formatted(missing.size(), localVote.initialVoters().size()));
     }
 
-    private static Step chooseVote(
-            ServerMetadata self, Collection<ServerMetadata> others, Supplier<String> newId) {
+    private static Action chooseVote(
+            Participant self, Collection<Participant> others, Supplier<String> newId) {
         if (self.expect() == 0) {
-            return new Step.Wait("no existing cluster found, and bootstrap_expect is not set");
+            return waitFor("no existing cluster found, and bootstrap_expect is not set");
         }
         Set<BootstrapVote> castVotes =
                 others.stream()
-                        .map(ServerMetadata::vote)
+                        .map(Participant::vote)
                         .filter(BootstrapVote::isCast)
                         .collect(Collectors.toSet());
         if (castVotes.size() > 1) {
-            return new Step.Conflict(
+            return conflict(
                     "servers have voted to bootstrap different clusters; stop the servers that "
                             + "should not be in this cluster and remove their data directories. "
                             + "Votes: "
@@ -149,16 +143,16 @@ final class Bootstrap {
         if (castVotes.size() == 1) {
             BootstrapVote proposal = castVotes.iterator().next();
             return proposal.initialVoters().contains(self.raftId())
-                    ? new Step.Vote(proposal)
-                    : new Step.Wait(
+                    ? new Action.Vote(proposal)
+                    : waitFor(
                             "other servers are bootstrapping a cluster, which this server will join");
         }
         List<String> eligible = new ArrayList<>(List.of(self.raftId()));
-        for (ServerMetadata other : others) {
+        for (Participant other : others) {
             if (other.expect() == self.expect()) {
                 eligible.add(other.raftId());
             } else if (other.expect() != 0) {
-                return new Step.Conflict(
+                return conflict(
                         ("servers have different bootstrap_expect values: %d on this server, %d "
                                         + "on the server with Raft ID %s; use the same value on "
                                         + "all servers")
@@ -166,13 +160,21 @@ final class Bootstrap {
             }
         }
         if (eligible.size() < self.expect()) {
-            return new Step.Wait(
+            return waitFor(
                     "found %d of %d expected servers".formatted(eligible.size(), self.expect()));
         }
         eligible.sort(Comparator.naturalOrder());
         List<String> initialVoters = List.copyOf(eligible.subList(0, self.expect()));
         return initialVoters.getFirst().equals(self.raftId())
-                ? new Step.Vote(new BootstrapVote(newId.get(), initialVoters))
-                : new Step.Wait("waiting for another server to propose the initial voters");
+                ? new Action.Vote(new BootstrapVote(newId.get(), initialVoters))
+                : waitFor("waiting for another server to propose the initial voters");
+    }
+
+    private static Action waitFor(String reason) {
+        return new Action.Wait(reason, false);
+    }
+
+    private static Action conflict(String reason) {
+        return new Action.Wait(reason, true);
     }
 }

@@ -4,13 +4,14 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.UUID;
+import java.nio.file.StandardCopyOption;
+import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.common.net.IpAddresses;
+import registry.common.os.DurableFiles;
 import registry.server.config.ServerConfig;
-import registry.server.raft.RaftStorage;
 
 /**
  * Outage recovery for a cluster that has permanently lost its quorum. As in Consul, an operator
@@ -23,18 +24,18 @@ import registry.server.raft.RaftStorage;
 final class PeersFile {
     private static final Logger log = LoggerFactory.getLogger(PeersFile.class);
 
-    private PeersFile() {}
+    private final Path file;
+    private boolean isPending;
 
     /**
-     * Makes this server the only voter of a new cluster and deletes {@code peers.json}. The server
-     * keeps all of its data. Does nothing if the file does not exist.
+     * Checks for the file.
      *
-     * @throws IOException if the file is invalid or the server has no Raft data, in which case
-     *     nothing is changed
+     * @throws IOException if the file is invalid or the server has no Raft data
      */
-    static void apply(RaftStorage storage, ServerConfig config) throws IOException {
-        Path file = config.dataDir().resolve("raft").resolve("peers.json");
-        if (!Files.exists(file)) {
+    PeersFile(ServerConfig config, boolean hasHistory) throws IOException {
+        file = config.dataDir().resolve("raft").resolve("peers.json");
+        isPending = Files.exists(file);
+        if (!isPending) {
             return;
         }
         String address = IpAddresses.withPort(config.address(), config.rpcPort());
@@ -45,20 +46,37 @@ final class PeersFile {
                                     + "servers with empty data directories")
                             .formatted(file, config.nodeId(), address));
         }
-        if (!storage.hasHistory()) {
+        if (!hasHistory) {
             throw new IOException(
                     ("cannot recover with %s because this server has no Raft data; remove the file, and run the recovery on a server that has the cluster's data")
                             .formatted(file));
         }
-        String previousClusterId = storage.clusterId();
-        storage.recoverAsSoleVoter(UUID.randomUUID().toString());
-        Files.delete(file);
-        log.warn(
-                "recovered from peers.json as the only voter of a new cluster: file={} "
-                        + "cluster_id={} previous_cluster_id={}",
-                file,
-                storage.clusterId(),
-                previousClusterId);
+    }
+
+    /** Returns whether the file existed at startup and has been neither deleted nor rejected. */
+    boolean isPending() {
+        return isPending;
+    }
+
+    /** Deletes the file after the recovery. */
+    void delete() throws IOException {
+        isPending = false;
+        Files.deleteIfExists(file);
+        DurableFiles.syncDirectory(Objects.requireNonNull(file.getParent()));
+    }
+
+    /** Renames the file, so that a later start does not recover unexpectedly. */
+    void reject(String reason) throws IOException {
+        Path renamed = file.resolveSibling("peers.json.rejected");
+        if (Files.exists(file)) {
+            Files.move(file, renamed, StandardCopyOption.REPLACE_EXISTING);
+            DurableFiles.syncDirectory(Objects.requireNonNull(file.getParent()));
+        }
+        isPending = false;
+        log.error(
+                "rejected recovery with peers.json because it could lose writes; to recover anyway, stop the other servers first: reason=\"{}\" renamed_to={}",
+                reason,
+                renamed);
     }
 
     /**

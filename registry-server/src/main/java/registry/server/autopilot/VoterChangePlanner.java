@@ -12,7 +12,6 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 import registry.api.AutopilotConfig;
-import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
 import registry.server.raft.MemberChange;
 
@@ -23,11 +22,9 @@ import registry.server.raft.MemberChange;
  * <ol>
  *   <li>A learner that is leaving or is no longer alive in gossip is removed.
  *   <li>A voter that has left is removed.
- *   <li>A dead voter is removed after {@code deadServerDelay}. If the number of voters is even, it
- *       is removed without that delay, because the removal does not reduce the failure tolerance.
- *       This rule never leaves fewer than three voters, or fewer than {@code min_quorum}. A dead
- *       voter that cannot be removed stays until it is replaced, because it may return and be
- *       needed for a quorum.
+ *   <li>A dead voter is removed, unless that would leave fewer than three voters or fewer than
+ *       {@code min_quorum}. A dead voter that cannot be removed stays until it is replaced, because
+ *       it may return and be needed for a quorum.
  *   <li>A new server is added as a learner, so that it can catch up without delaying commits.
  *   <li>A server that has returned with a wiped disk replaces its previous Raft ID as soon as it
  *       has caught up.
@@ -47,8 +44,6 @@ import registry.server.raft.MemberChange;
  * @param sinceLastContact the time since each voter last responded to this leader
  * @param ready the responsive learners that have caught up, each with the time since it first
  *     caught up
- * @param deadServerDelay the time without contact after which a dead voter is removed even without
- *     a replacement
  */
 record VoterChangePlanner(
         String self,
@@ -58,8 +53,7 @@ record VoterChangePlanner(
         Map<String, Duration> sinceLastContact,
         Set<String> learners,
         Map<String, Duration> ready,
-        AutopilotConfig autopilot,
-        Duration deadServerDelay) {
+        AutopilotConfig autopilot) {
     /**
      * The minimum time without contact before a voter counts as dead. It is long enough for an
      * agent to restart without being removed.
@@ -72,27 +66,23 @@ record VoterChangePlanner(
      */
     private static final int MIN_VOTERS = 3;
 
-    record Candidate(MembershipView.Peer member, ServerMetadata facts) {}
+    /** A server of this cluster other than the leader, with the state of its node in gossip. */
+    record Candidate(String raftId, String name, State state) {}
 
     /**
      * Returns the next changes, or an empty list if none are needed. The changes must be applied in
      * order. If one fails, the leader discards the rest and plans again.
      *
-     * @param clusterId the ID of this cluster; candidates from other clusters are ignored
-     * @param belongsToNode tests whether a Raft ID was generated on the node with a given name
+     * @param belongsToNode tests whether a Raft ID belonged to the node with a given name
      */
     List<MemberChange> next(
-            Collection<Candidate> candidates,
-            String clusterId,
-            BiPredicate<String, String> belongsToNode) {
+            Collection<Candidate> candidates, BiPredicate<String, String> belongsToNode) {
+
         Set<String> alive = new HashSet<>();
         Set<String> leaving = new HashSet<>();
         for (Candidate candidate : candidates) {
-            if (!candidate.facts().clusterId().equals(clusterId)) {
-                continue;
-            }
-            String raftId = candidate.facts().raftId();
-            State state = candidate.member().state();
+            String raftId = candidate.raftId();
+            State state = candidate.state();
             if (leavers.contains(raftId)
                     || state != State.ALIVE
                             && state != State.FAILED
@@ -117,14 +107,13 @@ record VoterChangePlanner(
         }
         List<String> dead = deadVoters(alive);
         for (String voter : dead) {
-            if ((voters.size() % 2 == 0 || timeSinceContact(voter).compareTo(deadServerDelay) >= 0)
-                    && voters.size() > Math.max(MIN_VOTERS, autopilot.minQuorum())
+            if (voters.size() > Math.max(MIN_VOTERS, autopilot.minQuorum())
                     && hasQuorumWithout(voter)) {
                 return List.of(new MemberChange.RemoveVoter(voter));
             }
         }
         for (Candidate candidate : candidates) {
-            String raftId = candidate.facts().raftId();
+            String raftId = candidate.raftId();
             if (!alive.contains(raftId)) {
                 continue;
             }
@@ -222,17 +211,19 @@ record VoterChangePlanner(
     private Optional<String> findPreviousRaftId(
             Candidate candidate, Set<String> alive, BiPredicate<String, String> belongsToNode) {
         return voters.stream()
-                .filter(voter -> belongsToNode.test(voter, candidate.member().name()))
-                .filter(voter -> !alive.contains(voter))
+                .filter(voter -> belongsToNode.test(voter, candidate.name()))
+                .filter(voter -> !voter.equals(self) && !alive.contains(voter))
                 .findFirst();
     }
 
+    private boolean hasQuorumWithout(String voter) {
+        return hasQuorumWithout(voter, voters, aliveVoters);
+    }
+
     /** Returns whether the responsive voters would still form a quorum after a voter is removed. */
-    boolean hasQuorumWithout(String voter) {
+    static boolean hasQuorumWithout(String voter, Set<String> voters, Set<String> aliveVoters) {
         Set<String> remaining = new HashSet<>(voters);
         remaining.remove(voter);
-        long responsiveCount =
-                remaining.size() - unresponsiveVoters().filter(remaining::contains).count();
-        return responsiveCount > remaining.size() / 2;
+        return remaining.stream().filter(aliveVoters::contains).count() > remaining.size() / 2;
     }
 }

@@ -75,16 +75,13 @@ public record ServerConfig(
      *     larger than this value, the size of that snapshot is the threshold instead.
      * @param sessionTtlMin the shortest TTL that a session may have
      * @param autopilot the Autopilot configuration that applies until an operator sets one
-     * @param deadServerDelay how long a voter must be dead before Autopilot removes it without a
-     *     replacement. If the number of voters is even, Autopilot does not wait for this delay.
      */
     public record Options(
             int bootstrapExpect,
             int raftMultiplier,
             long raftSnapshotBytes,
             Duration sessionTtlMin,
-            AutopilotConfig autopilot,
-            Duration deadServerDelay) {
+            AutopilotConfig autopilot) {
         /** Creates options by applying {@code changes} to a builder that holds the defaults. */
         public static Options of(Consumer<Builder> changes) {
             var builder = new Builder();
@@ -94,8 +91,7 @@ public record ServerConfig(
                     builder.raftMultiplier,
                     builder.raftSnapshotBytes,
                     builder.sessionTtlMin,
-                    builder.autopilot,
-                    builder.deadServerDelay);
+                    builder.autopilot);
         }
 
         /**
@@ -108,7 +104,6 @@ public record ServerConfig(
             public long raftSnapshotBytes = 64 << 20;
             public Duration sessionTtlMin = Duration.ofSeconds(10);
             public AutopilotConfig autopilot = AutopilotConfig.DEFAULT;
-            public Duration deadServerDelay = Duration.ofHours(72);
 
             private Builder() {}
         }

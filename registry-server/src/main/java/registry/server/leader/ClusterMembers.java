@@ -21,8 +21,8 @@ public record ClusterMembers(Consensus consensus) {
             return false;
         }
         return member.server()
-                || consensus.predecessors().stream()
-                        .noneMatch(predecessor -> predecessor.clusterId().equals(memberId));
+                || consensus.ancestry().stream()
+                        .noneMatch(recovery -> recovery.oldClusterId().equals(memberId));
     }
 
     /** Returns the live members of other clusters. */

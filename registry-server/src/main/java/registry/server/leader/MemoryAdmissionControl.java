@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.os.HeapMonitor;
+import registry.rpc.membership.ServerStatus;
 import registry.server.feature.MemoryAccounting;
 import registry.server.feature.TableSpec;
 import registry.server.raft.Consensus;
@@ -44,14 +45,6 @@ import registry.server.state.Tx;
 public final class MemoryAdmissionControl implements Proposer {
 
     /**
-     * The metadata key under which a server reports its maximum heap size in MB. The value ends
-     * with {@link #FULL} while live data fills more than three quarters of the heap.
-     */
-    public static final String FACT = "heap";
-
-    private static final String FULL = " full";
-
-    /**
      * The maximum number of bytes that a command may add and still count as small. When memory is
      * low, small commands such as lock acquisitions may use the whole growth allowance (see the
      * class comment). Larger commands may use only half of the allowance.
@@ -71,7 +64,7 @@ public final class MemoryAdmissionControl implements Proposer {
     private Heap smallest;
 
     @GuardedBy("this")
-    private Map<String, Map<String, String>> reportedFacts = new HashMap<>();
+    private Map<String, ServerStatus.Heap> heaps = new HashMap<>();
 
     /** The net growth of application data, in bytes, since the heap became five eighths full. */
     @GuardedBy("this")
@@ -100,9 +93,10 @@ public final class MemoryAdmissionControl implements Proposer {
         this.smallest = new Heap("", localHeap.max(), false);
     }
 
-    public static String fact(HeapMonitor heap) {
+    /** Returns the state of the local heap, which a server reports to the leader. */
+    public static ServerStatus.Heap report(HeapMonitor heap) {
         boolean isFull = heap.percent() >= 25 && heap.checkExceeds(heap.max() / 4 * 3);
-        return (heap.max() >> 20) + (isFull ? FULL : "");
+        return new ServerStatus.Heap(heap.max(), isFull);
     }
 
     @Override
@@ -114,8 +108,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     private synchronized void checkAdmission(Op<?> op) {
-        if (reportedFacts != consensus.reportedFacts()) {
-            reportedFacts = consensus.reportedFacts();
+        if (heaps != consensus.heaps()) {
+            heaps = consensus.heaps();
             smallest = smallest();
         }
         if (exceedsLimit(op, smallest)) {
@@ -246,11 +240,8 @@ public final class MemoryAdmissionControl implements Proposer {
      */
     @GuardedBy("this")
     private Heap heap(Consensus.Peer server) {
-        String fact = reportedFacts.getOrDefault(server.id(), Map.of()).getOrDefault(FACT, "");
-        String megabytes = fact.replace(FULL, "");
-        return new Heap(
-                server.node(),
-                megabytes.matches("\\d{1,9}") ? Long.parseLong(megabytes) << 20 : localHeap.max(),
-                fact.endsWith(FULL));
+        ServerStatus.Heap reported =
+                heaps.getOrDefault(server.id(), new ServerStatus.Heap(localHeap.max(), false));
+        return new Heap(server.node(), reported.maxBytes(), reported.full());
     }
 }

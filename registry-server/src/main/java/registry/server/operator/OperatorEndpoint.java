@@ -19,7 +19,6 @@ import registry.rpc.acl.AccessLevel;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
-import registry.rpc.membership.MembershipView;
 import registry.server.autopilot.AutopilotHealth;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
 import registry.server.autopilot.AutopilotHealthMonitor;
@@ -41,7 +40,6 @@ import registry.server.state.State;
 public record OperatorEndpoint(
         Proposer proposer,
         Consensus consensus,
-        MembershipView members,
         AutopilotHealthMonitor autopilot,
         String datacenter) {
     private static final String AUTOPILOT = "/v1/operator/autopilot/";
@@ -105,8 +103,7 @@ public record OperatorEndpoint(
     }
 
     /**
-     * Removes a voter by ID or address. A request to remove a live server is rejected, because
-     * Autopilot would add the server again immediately.
+     * Removes a Raft peer by ID or address.
      *
      * <p>After a server's disk has been wiped, its old and new Raft IDs can both be in the
      * configuration with the same node ID and address. If several peers match, this method
@@ -143,19 +140,8 @@ public record OperatorEndpoint(
                         .filter(follower -> !follower.responsive())
                         .findFirst()
                         .orElse(matches.getFirst());
-        if (peer.responsive() && isAlive(peer)) {
-            throw ApiException.rejected(
-                    "cannot remove server \"%s\" because it is alive and would be added again automatically; run \"registry "
-                            + "leave\" on that server instead",
-                    peer.peer().node());
-        }
         consensus.removeVoter(peer.raftId());
         return ApiResponse.empty(200);
-    }
-
-    private boolean isAlive(Consensus.FollowerProgress peer) {
-        MembershipView.Peer member = members.member(peer.peer().id());
-        return member != null && member.state() == MembershipView.State.ALIVE;
     }
 
     ApiResponse transfer(State state, Authorizer caller, ServerRequest request) {

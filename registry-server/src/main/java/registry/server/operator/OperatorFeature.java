@@ -17,7 +17,6 @@ public final class OperatorFeature implements Feature {
                                 new OperatorEndpoint(
                                         server.requestProposer(),
                                         server.consensus(),
-                                        server.members(),
                                         AutopilotFeature.healthMonitor(server),
                                         server.config().datacenter())),
                 new EndpointSpec<>(

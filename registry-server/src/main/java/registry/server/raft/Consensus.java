@@ -8,7 +8,8 @@ import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import registry.api.AutopilotConfig;
 import registry.rpc.Freshness;
-import registry.rpc.membership.Predecessor;
+import registry.rpc.membership.Recovery;
+import registry.rpc.membership.ServerStatus;
 
 /**
  * A replicated log of opaque commands. An acknowledged command survives crashes, and all servers
@@ -117,20 +118,29 @@ public interface Consensus extends AutoCloseable {
         return "";
     }
 
-    /**
-     * Returns the earlier clusters that this cluster has replaced through recovery with {@code
-     * peers.json}.
-     */
-    default List<Predecessor> predecessors() {
+    /** Returns the recoveries with {@code peers.json} that led to this cluster. */
+    default List<Recovery> ancestry() {
+        return List.of();
+    }
+
+    /** Returns this server's status, followed by those of the responding servers of any cluster. */
+    default List<ServerStatus> statuses() {
         return List.of();
     }
 
     /**
-     * Returns the metadata of this cluster's servers, such as their heap sizes, by node ID. Each
-     * server reports its own metadata over RPC. The map is immutable, and the same instance is
-     * returned until the metadata changes.
+     * Must be called before a client's write is proposed. From then on, this server never abandons
+     * its cluster. May block on the disk.
+     *
+     * @throws registry.api.ApiException {@code NO_LEADER} if it is abandoning its cluster already
      */
-    default Map<String, Map<String, String>> reportedFacts() {
+    default void beforeClientWrite() {}
+
+    /**
+     * Returns the heap that each Raft peer last reported, by node ID. The map is immutable, and the
+     * same instance is returned until its content changes.
+     */
+    default Map<String, ServerStatus.Heap> heaps() {
         return Map.of();
     }
 
@@ -152,7 +162,8 @@ public interface Consensus extends AutoCloseable {
     default void configure(AutopilotConfig autopilot) {}
 
     /**
-     * Removes a voter and blocks until the change is committed.
+     * Removes a voter or learner and blocks until the change is committed. If that server is
+     * responsive, Autopilot does not add it again for a minute.
      *
      * @throws registry.api.ApiException if this server is not the leader, the remaining responsive
      *     voters would not form a quorum, or the change fails
@@ -160,7 +171,8 @@ public interface Consensus extends AutoCloseable {
     void removeVoter(String raftId);
 
     /**
-     * Transfers leadership and blocks until another server is the leader.
+     * Transfers leadership and blocks until another server is the leader. Waits for a pending
+     * membership change first.
      *
      * @param id the node ID or Raft ID of the new leader, or an empty string for any other voter
      * @throws registry.api.ApiException if this server is not the leader, or if the transfer is

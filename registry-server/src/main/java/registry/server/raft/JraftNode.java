@@ -6,11 +6,15 @@ import com.alipay.sofa.jraft.closure.ReadIndexClosure;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
+import com.google.protobuf.Message;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -23,6 +27,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -94,6 +99,8 @@ public final class JraftNode implements AutoCloseable {
      * @param onFatalError stops the process after an unrecoverable error
      * @param transport the transport on which this constructor registers the Raft protocol
      * @param addresses returns the current address of a server by Raft ID, or null if it is unknown
+     * @param mayVote whether this server may vote and campaign; must not block. A sole voter
+     *     becomes the leader in any case.
      * @throws IOException if JRaft fails to start
      */
     public JraftNode(
@@ -103,6 +110,7 @@ public final class JraftNode implements AutoCloseable {
             BiConsumer<String, Throwable> onFatalError,
             Transport transport,
             Function<String, @Nullable InetSocketAddress> addresses,
+            BooleanSupplier mayVote,
             RaftListener listener)
             throws IOException {
         this.config = config;
@@ -133,6 +141,10 @@ public final class JraftNode implements AutoCloseable {
                         listener);
         storage.hardState().onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
         storage.hardState().onElection(listener::electionStarted);
+        connections.filterRequests(request ->
+                request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest
+                        ? mayVote.getAsBoolean()
+                        : haltOnConflict(request, onFatalError));
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
         RaftTimers.setQuorumCheckCondition(name, members::shouldCheckQuorum);
@@ -155,6 +167,22 @@ public final class JraftNode implements AutoCloseable {
                 && initialVoters.getFirst().equals(self)) {
             Thread.ofVirtual().name("first-election").start(this::startFirstElection);
         }
+    }
+
+    /**
+     * Stops the server if a leader's request conflicts with an applied command. JRaft would only
+     * log the conflict, and the server would continue with a state that differs from the leader's.
+     *
+     * @return whether the request is free of conflicts
+     */
+    private boolean haltOnConflict(Message request, BiConsumer<String, Throwable> onFatalError) {
+        // Read the term last, so that it is at least the term in which the entry was committed.
+        AppliedEntry applied = fsm.lastApplied();
+        Optional<String> conflict = applied.conflictWith(request, storage.hardState().getTerm());
+        conflict.ifPresent(text ->
+                onFatalError.accept(
+                        "Raft logs have diverged", new IOException(storage.markDiverged(text))));
+        return conflict.isEmpty();
     }
 
     /**
@@ -300,15 +328,20 @@ public final class JraftNode implements AutoCloseable {
      * Starts a leadership transfer without waiting for it to complete.
      *
      * @param id the Raft ID of the new leader, or an empty string for any other voter
-     * @throws ApiException if JRaft rejects the transfer
+     * @return false if a membership change or another transfer is in progress
+     * @throws ApiException if JRaft rejects the transfer for another reason
      */
-    public void transferLeadership(String id) {
+    public boolean transferLeadership(String id) {
         Status status =
                 node.transferLeadershipTo(id.isEmpty() ? PeerId.ANY_PEER : new PeerId(id, NO_PORT));
+        if (status.getRaftError() == RaftError.EBUSY) {
+            return false;
+        }
         if (!status.isOk()) {
             throw ApiException.rejected(status.getErrorMsg());
         }
         LOG.debug("leadership transfer started: target={}", id.isEmpty() ? "any" : id);
+        return true;
     }
 
     public SortedMap<String, String> stats() {

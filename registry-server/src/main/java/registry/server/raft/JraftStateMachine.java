@@ -35,6 +35,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     private final RaftListener listener;
     private volatile long leadingTerm;
     private volatile long appliedIndex;
+    private volatile AppliedEntry lastApplied = AppliedEntry.NONE;
     private volatile boolean soleVoter;
 
     /**
@@ -74,6 +75,11 @@ final class JraftStateMachine extends StateMachineAdapter {
         return appliedIndex;
     }
 
+    /** Returns the last command of the last applied batch, or the end of the loaded snapshot. */
+    AppliedEntry lastApplied() {
+        return lastApplied;
+    }
+
     /**
      * Returns whether this server is the only voter. While a second voter is being added, the
      * result stays true until the joint configuration is committed. This is safe because, until
@@ -86,6 +92,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onApply(Iterator entries) {
         long committedNanos = System.nanoTime();
+        long term = 0;
         while (entries.hasNext()) {
             byte[] command = ByteArrays.readRemaining(entries.getData().duplicate());
             Object result;
@@ -97,11 +104,15 @@ final class JraftStateMachine extends StateMachineAdapter {
             }
             snapshotPolicy.onApplied(command.length);
             appliedIndex = entries.getIndex();
+            term = entries.getTerm();
             if (entries.done() instanceof Proposal proposal) {
                 listener.committed(committedNanos - proposal.startNanos());
                 proposal.onApplied(result);
             }
             entries.next();
+        }
+        if (term > 0) {
+            lastApplied = new AppliedEntry(appliedIndex, term);
         }
         stateMachine.onBatchApplied();
         snapshotPolicy.requestIfDue();
@@ -138,6 +149,10 @@ final class JraftStateMachine extends StateMachineAdapter {
         RaftSnapshotStore.Reader saved = (RaftSnapshotStore.Reader) reader;
         try (InputStream state = saved.state()) {
             stateMachine.load(state);
+            lastApplied =
+                    new AppliedEntry(
+                            saved.load().getLastIncludedIndex(),
+                            saved.load().getLastIncludedTerm());
             snapshotPolicy.onSnapshotLoaded(saved.bytes());
             LOG.info("snapshot loaded: file={}", saved.getPath());
             return true;

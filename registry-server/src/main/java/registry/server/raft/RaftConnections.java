@@ -39,6 +39,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.common.util.ByteArrays;
 import registry.rpc.encryption.Admission.Role;
@@ -104,6 +105,7 @@ final class RaftConnections implements AutoCloseable {
 
     private volatile Runnable onLeaderMessage = () -> {};
     private volatile BooleanSupplier isRaftBlocked = () -> false;
+    private volatile Predicate<Message> filter = _ -> true;
 
     /**
      * The threads that run response callbacks and handle requests other than AppendEntries. They
@@ -191,6 +193,14 @@ final class RaftConnections implements AutoCloseable {
      */
     void rejectRequestsWhile(BooleanSupplier isBlocked) {
         isRaftBlocked = isBlocked;
+    }
+
+    /**
+     * Sets the test that requests must pass to be sent or handled. The test may run while JRaft
+     * holds its node lock.
+     */
+    void filterRequests(Predicate<Message> test) {
+        filter = test;
     }
 
     /**
@@ -290,13 +300,17 @@ final class RaftConnections implements AutoCloseable {
      * Sends a request without blocking. The callback runs on its own executor if it has one, and
      * otherwise on a worker thread.
      *
-     * @throws RemotingException if there is no connection to the peer
+     * @throws RemotingException if there is no connection to the peer, or the filter rejects the
+     *     request
      */
     void call(String raftId, Message request, InvokeCallback callback, long timeoutMillis)
             throws RemotingException {
         PeerConnection peerConnection = peer(raftId).connection();
         if (peerConnection == null) {
             throw new RemotingException("no connection to " + raftId);
+        }
+        if (!filter.test(request)) {
+            throw new RemotingException("this server does not take part in elections now");
         }
         byte type = RaftMessages.typeNumber(request);
         peerConnection
@@ -433,6 +447,10 @@ final class RaftConnections implements AutoCloseable {
             if (isRaftBlocked.getAsBoolean()) {
                 request.reject(
                         "cannot process the Raft request because the receiving server's disk is stalled");
+                return;
+            }
+            if (!filter.test(message)) {
+                request.reject("the receiving server does not accept this request now");
                 return;
             }
             Executor executor = processor.executor() == null ? workers : processor.executor();

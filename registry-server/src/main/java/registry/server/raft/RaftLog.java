@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
 import registry.common.util.ByteArrays;
 import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
@@ -67,28 +68,51 @@ final class RaftLog implements LogStorage {
 
     /** Writes rows to the {@code meta} column family atomically and durably. */
     void writeMeta(Map<String, String> rows) {
-        store.write(
-                batch -> {
-                    for (var row : rows.entrySet()) {
-                        batch.put(
-                                meta,
-                                row.getKey().getBytes(StandardCharsets.UTF_8),
-                                row.getValue().getBytes(StandardCharsets.UTF_8));
-                    }
-                },
-                true);
+        store.write(batch -> put(batch, rows), true);
+    }
+
+    private void put(WriteBatch batch, Map<String, String> rows) throws RocksDBException {
+        for (var row : rows.entrySet()) {
+            batch.put(
+                    meta,
+                    row.getKey().getBytes(StandardCharsets.UTF_8),
+                    row.getValue().getBytes(StandardCharsets.UTF_8));
+        }
     }
 
     /**
-     * Appends a configuration entry that makes this server the only voter. Call this before JRaft
-     * starts.
+     * Appends a configuration entry with a single voter, and writes metadata rows in the same
+     * batch. Call this before JRaft starts.
      */
-    void appendSoleVoterConfiguration(String raftId, long term) {
+    void appendSoleVoterConfiguration(String raftId, long term, Map<String, String> metaRows) {
         var entry = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
         entry.setId(new LogId(lastIndex + 1, term));
         entry.setPeers(List.of(new PeerId(raftId, JraftNode.NO_PORT)));
-        appendEntries(List.of(entry));
+        store.write(
+                batch -> {
+                    batch.put(log, key(entry.getId().getIndex()), encode(entry));
+                    put(batch, metaRows);
+                },
+                true);
+        lastTerm = term;
+        lastIndex = entry.getId().getIndex();
         configurations.add(configuration(entry));
+    }
+
+    /**
+     * Deletes all entries, and writes metadata rows in the same batch. JRaft must not be running.
+     */
+    void clear(Map<String, String> metaRows) {
+        rewrite(
+                1,
+                batch -> {
+                    batch.deleteRange(log, key(0), key(Long.MAX_VALUE));
+                    put(batch, metaRows);
+                });
+        lastIndex = 0;
+        firstIndex = 1;
+        keepFrom = 0;
+        configurations.clear();
     }
 
     /**

@@ -157,20 +157,18 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the time since each voter last responded to this leader, by Raft ID. The time is
+     * Returns the time since each peer last responded to this leader, by Raft ID. The time is
      * capped at the age of the current term, because contact with earlier leaders is unknown.
      */
     public Map<String, Duration> timeSinceLastContact() {
         long termAgeMillis = services.storage().hardState().millisInTerm();
         Map<String, Duration> elapsed = new HashMap<>();
         for (Peer peer : peers()) {
-            if (peer.voter()) {
-                long millis =
-                        Math.min(
-                                termAgeMillis,
-                                services.connections().millisSinceLastContact(peer.id()));
-                elapsed.put(peer.id(), Duration.ofMillis(millis));
-            }
+            long millis =
+                    Math.min(
+                            termAgeMillis,
+                            services.connections().millisSinceLastContact(peer.id()));
+            elapsed.put(peer.id(), Duration.ofMillis(millis));
         }
         return elapsed;
     }

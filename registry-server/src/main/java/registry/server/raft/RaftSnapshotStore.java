@@ -19,7 +19,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,10 +49,10 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
 
     private final Path dir;
     private final RaftLog raftLog;
-    private final String raftId;
+    private final Supplier<String> raftId;
     private volatile @Nullable StoredSnapshot newest;
 
-    private RaftSnapshotStore(Path dir, RaftLog raftLog, String raftId) {
+    private RaftSnapshotStore(Path dir, RaftLog raftLog, Supplier<String> raftId) {
         this.dir = dir;
         this.raftLog = raftLog;
         this.raftId = raftId;
@@ -63,7 +65,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
      * @throws IOException if entries are missing between that snapshot and the log, or if a new
      *     server already has snapshots
      */
-    static RaftSnapshotStore open(Path dir, RaftLog raftLog, String raftId, boolean isNew)
+    static RaftSnapshotStore open(Path dir, RaftLog raftLog, Supplier<String> raftId, boolean isNew)
             throws IOException {
         PrivateFiles.createDirectory(dir);
         RaftSnapshotStore snapshots = new RaftSnapshotStore(dir, raftLog, raftId);
@@ -123,6 +125,15 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         }
         files.sort((a, b) -> b.getFileName().compareTo(a.getFileName()));
         return files;
+    }
+
+    /** Moves all snapshots into another data directory. JRaft must not be running. */
+    void moveTo(Path dataDir) throws IOException {
+        Files.move(dir, dataDir.resolve(DIRECTORY), StandardCopyOption.ATOMIC_MOVE);
+        PrivateFiles.createDirectory(dir);
+        DurableFiles.syncDirectory(dataDir);
+        DurableFiles.syncDirectory(Objects.requireNonNull(dir.getParent()));
+        newest = null;
     }
 
     @Nullable StoredSnapshot newest() {
@@ -288,7 +299,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
                         }
                     };
             readerId = FileService.getInstance().addReader(file);
-            return SnapshotDownloader.uri(raftId, readerId);
+            return SnapshotDownloader.uri(raftId.get(), readerId);
         }
 
         @Override

@@ -3,23 +3,22 @@ package registry.server.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
-import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.LinkedHashSet;
+import java.time.LocalDateTime;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.UUID;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.json.Json;
+import registry.common.os.DurableFiles;
 import registry.common.os.HeapMonitor;
-import registry.common.util.Sha256;
-import registry.rpc.membership.Predecessor;
+import registry.common.os.PrivateFiles;
+import registry.rpc.membership.ClusterNotes;
 import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
@@ -28,65 +27,106 @@ import registry.server.storage.RowBackups;
  * The durable Raft state of a server: the log, the {@link HardState}, the snapshots, and the
  * cluster membership data in the {@code meta} column family.
  *
- * <p>The Raft ID is generated together with the log. A server whose disk was wiped therefore
- * returns as a different Raft peer and cannot vote twice in a term. The cluster ID keeps separate
- * clusters from merging.
+ * <p>The Raft ID is random, and is generated together with the log. A server whose disk was wiped
+ * therefore returns as a different Raft peer and cannot vote twice in a term. The node ID is stored
+ * with the Raft ID, so that a cloned disk is recognized. The cluster ID keeps separate clusters
+ * from merging.
  */
 public final class RaftStorage {
     private static final Logger LOG = LoggerFactory.getLogger(RaftStorage.class);
 
     private static final String RAFT_ID = "raft_id";
+    private static final String OWNER = "node_id";
     private static final String CLUSTER_ID = "cluster_id";
     private static final String INITIAL_VOTERS = "founders";
-    private static final String ADDRESSES = "addresses";
-    private static final String PREDECESSORS = "predecessors";
-    private static final String COPIES = "copies";
-    private static final int NODE_HASH_CHARS = 16;
+    private static final String PROVISIONAL = "provisional";
+    private static final String NOTES = "notes";
+
+    /** The key of a row that is empty if this server is its cluster's only Raft peer. */
+    private static final String HAS_PEERS = "has_peers";
+
+    /** The file that keeps a server from starting, relative to the data directory. */
+    private static final String DIVERGED = "raft/diverged";
+
+    private static final DateTimeFormatter TIMESTAMP =
+            DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss-SSS");
 
     private final NodeStore store;
-    private final String raftId;
+    private final Path dataDir;
+    private final String nodeId;
     private final RaftLog log;
     private final HardState hardState;
     private final RaftSnapshotStore snapshots;
-    private volatile String clusterId;
-    private volatile List<String> initialVoters;
-    private volatile List<Predecessor> predecessors;
+    private volatile String raftId = "";
+    private volatile String owner = "";
+    private volatile String clusterId = "";
+    private volatile List<String> initialVoters = List.of();
+    private volatile boolean provisional;
 
     /**
      * Opens the log and the newest valid snapshot. If this server has no Raft ID yet, generates one
      * and syncs it to disk before returning. The ID must be durable because other servers may use
-     * it to bootstrap a cluster.
+     * it to bootstrap a cluster. A server without Raft data also gets a new ID if its node ID has
+     * changed.
      *
      * @param store the database, which the caller remains responsible for closing
-     * @param nodeName the name of this node. A new Raft ID starts with a hash of this name; see
-     *     {@link #belongsToNode}
      * @throws DamagedDatabaseException if log entries, a required snapshot or the Raft ID are
      *     missing
+     * @throws IOException if {@link #markDiverged} was called and no operator has intervened
      */
-    public RaftStorage(NodeStore store, Path dataDir, String nodeName) throws IOException {
+    public RaftStorage(NodeStore store, Path dataDir, String nodeId) throws IOException {
         this.store = store;
-        String id = readMeta(RAFT_ID);
-        this.raftId = id.isEmpty() ? newRaftId(nodeName) : id;
-        this.clusterId = readMeta(CLUSTER_ID);
-        String list = readMeta(INITIAL_VOTERS);
-        this.initialVoters = list.isEmpty() ? List.of() : List.of(list.split(","));
-        this.predecessors =
-                readMeta(PREDECESSORS)
-                        .lines()
-                        .map(line -> line.split(" ", 2))
-                        .map(fields -> new Predecessor(fields[0], fields[1]))
-                        .toList();
+        this.dataDir = dataDir;
+        this.nodeId = nodeId;
+        if (Files.exists(dataDir.resolve(DIVERGED))) {
+            throw new IOException(
+                    divergedMessage(Files.readString(dataDir.resolve(DIVERGED)).strip()));
+        }
         this.log = new RaftLog(store);
-        if (id.isEmpty() && !log.isEmpty()) {
+        loadMeta();
+        if (raftId.isEmpty() && !log.isEmpty()) {
             throw new DamagedDatabaseException(
                     "found a Raft log, but the server's Raft ID is missing");
         }
         Path directory = dataDir.resolve(RaftSnapshotStore.DIRECTORY);
-        this.snapshots = RaftSnapshotStore.open(directory, log, raftId, id.isEmpty());
+        this.snapshots = RaftSnapshotStore.open(directory, log, this::raftId, raftId.isEmpty());
         this.hardState = new HardState(store);
-        if (id.isEmpty()) {
-            log.writeMeta(Map.of(RAFT_ID, raftId));
+        if (raftId.isEmpty() || owner.isEmpty()) {
+            writeMeta(Map.of(RAFT_ID, raftId.isEmpty() ? newRaftId() : raftId, OWNER, nodeId));
+        } else if (!owner.equals(nodeId) && !hasHistory()) {
+            writeMeta(newInstallation("", ClusterNotes.NONE));
         }
+    }
+
+    private void loadMeta() {
+        raftId = readMeta(RAFT_ID);
+        owner = readMeta(OWNER);
+        clusterId = readMeta(CLUSTER_ID);
+        String list = readMeta(INITIAL_VOTERS);
+        initialVoters = list.isEmpty() ? List.of() : List.of(list.split(","));
+        provisional = !readMeta(PROVISIONAL).isEmpty();
+    }
+
+    private void writeMeta(Map<String, String> rows) {
+        log.writeMeta(rows);
+        loadMeta();
+    }
+
+    /** Returns the metadata rows of a server that enters a cluster under a new Raft ID. */
+    private Map<String, String> newInstallation(String cluster, ClusterNotes notes) {
+        return Map.of(
+                RAFT_ID,
+                newRaftId(),
+                OWNER,
+                nodeId,
+                CLUSTER_ID,
+                cluster,
+                INITIAL_VOTERS,
+                "",
+                PROVISIONAL,
+                "",
+                NOTES,
+                new String(Json.write(notes), UTF_8));
     }
 
     /** Returns the value of a metadata row, or an empty string if the row does not exist. */
@@ -107,22 +147,8 @@ public final class RaftStorage {
                 .findFirst();
     }
 
-    private static String newRaftId(String node) {
-        return nodeNameHash(node)
-                + UUID.randomUUID().toString().replace("-", "").substring(NODE_HASH_CHARS);
-    }
-
-    private static String nodeNameHash(String node) {
-        return Sha256.hex(node.toLowerCase(Locale.ROOT).getBytes(UTF_8), NODE_HASH_CHARS / 2);
-    }
-
-    /**
-     * Returns whether a Raft ID was generated on a node with the given name. Half of the ID is
-     * derived from the name, and the other half is random. When a server returns with a wiped disk,
-     * the leader uses this method to find the server's previous Raft ID.
-     */
-    public static boolean belongsToNode(String raftId, String node) {
-        return raftId.startsWith(nodeNameHash(node));
+    private static String newRaftId() {
+        return UUID.randomUUID().toString().replace("-", "");
     }
 
     /**
@@ -134,17 +160,20 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns whether the given backup rows contain the address of any other server. Returns an
-     * empty {@code Optional} if the address list was never backed up. Used when the database itself
-     * is damaged.
+     * Returns whether the given backup rows record that the server has Raft peers, or empty if that
+     * was never backed up. Used when the database itself is damaged.
      */
     public static Optional<Boolean> hasPeers(List<RowBackups.Row> backups) {
-        return findBackup(backups, ADDRESSES).map(addresses -> !addresses.isEmpty());
+        return findBackup(backups, HAS_PEERS).map(value -> !value.isEmpty());
     }
 
-    /** Returns this server's Raft ID, which changes only if the database is recreated. */
     public String raftId() {
         return raftId;
+    }
+
+    /** Returns the node ID under which the Raft data was written. */
+    public String owner() {
+        return owner;
     }
 
     /**
@@ -171,112 +200,118 @@ public final class RaftStorage {
         return !log.isEmpty() || snapshots.newest() != null;
     }
 
-    /**
-     * Returns whether this server has Raft data and has stored the address of at least one other
-     * server.
-     */
+    /** Returns whether this server has Raft data and is known to have other Raft peers. */
     public boolean hasPeers() {
-        return hasHistory() && !readMeta(ADDRESSES).isEmpty();
+        return hasHistory() && !readMeta(HAS_PEERS).isEmpty();
+    }
+
+    /** Returns the index of the last log entry on disk. */
+    public long lastIndex() {
+        return log.getLastLogIndex();
     }
 
     /**
-     * Durably assigns this server to a cluster.
+     * Durably assigns this server to a cluster. A cluster with a single initial voter starts as
+     * {@linkplain #isProvisional provisional}.
      *
      * @param voters the Raft IDs of the initial voters, or an empty list when joining an existing
      *     cluster
      */
     public void bind(String cluster, List<String> voters) {
-        log.writeMeta(Map.of(CLUSTER_ID, cluster, INITIAL_VOTERS, String.join(",", voters)));
-        backUpRow(CLUSTER_ID, cluster);
-        clusterId = cluster;
-        initialVoters = List.copyOf(voters);
-    }
-
-    /**
-     * Returns the earlier clusters that this cluster has replaced, oldest first. Each recovery with
-     * {@code peers.json} creates a new cluster that replaces the previous one.
-     */
-    public List<Predecessor> predecessors() {
-        return predecessors;
-    }
-
-    /** Durably stores the earlier clusters that this cluster has replaced, oldest first. */
-    public void setPredecessors(List<Predecessor> replaced) {
-        log.writeMeta(
+        writeMeta(
                 Map.of(
-                        PREDECESSORS,
-                        replaced.stream()
-                                .map(predecessor ->
-                                        predecessor.clusterId() + " " + predecessor.raftId())
-                                .collect(Collectors.joining("\n"))));
-        predecessors = List.copyOf(replaced);
+                        CLUSTER_ID,
+                        cluster,
+                        INITIAL_VOTERS,
+                        String.join(",", voters),
+                        PROVISIONAL,
+                        voters.size() == 1 ? "true" : ""));
+        backUpRow(CLUSTER_ID, cluster);
+    }
+
+    /** Returns whether this server has bootstrapped alone and {@link #confirm} was never called. */
+    public boolean isProvisional() {
+        return provisional;
+    }
+
+    /** Durably records that this server's cluster must never be abandoned. */
+    public void confirm() {
+        writeMeta(Map.of(PROVISIONAL, ""));
+    }
+
+    /** Reads the stored notes. */
+    public ClusterNotes notes() {
+        String json = readMeta(NOTES);
+        return json.isEmpty()
+                ? ClusterNotes.NONE
+                : Json.read(json.getBytes(UTF_8), ClusterNotes.class);
     }
 
     /**
-     * Returns the IDs of the clusters that are clones of this cluster, or of which this cluster is
-     * a clone. A clone is created when a copy of a server's disk is recovered with {@code
-     * peers.json} while the original cluster keeps running.
+     * Durably stores the notes. Also backs up the cluster ID and {@code hasPeers} outside the
+     * database, for use if the database is damaged.
      */
-    public Set<String> clonedClusterIds() {
-        return readMeta(COPIES).lines().collect(Collectors.toSet());
-    }
-
-    /** Durably stores the IDs that {@link #clonedClusterIds} returns. */
-    public void setClonedClusterIds(Set<String> clusterIds) {
-        log.writeMeta(Map.of(COPIES, String.join("\n", clusterIds)));
-    }
-
-    /**
-     * Durably makes this server the only voter of a new cluster. The server keeps its state and all
-     * log entries, including uncommitted ones.
-     */
-    public void recoverAsSoleVoter(String cluster) {
-        var replaced = new LinkedHashSet<>(predecessors);
-        replaced.add(new Predecessor(clusterId, raftId));
-        setPredecessors(List.copyOf(replaced));
-        log.appendSoleVoterConfiguration(raftId, hardState.getTerm());
-        writeAddresses("");
-        bind(cluster, List.of());
-    }
-
-    private void writeAddresses(String addresses) {
-        store.put(NodeStore.META, ADDRESSES.getBytes(UTF_8), addresses.getBytes(UTF_8), true);
-        backUpRow(ADDRESSES, addresses);
+    public void saveNotes(ClusterNotes notes, boolean hasPeers) {
+        String peers = hasPeers ? "true" : "";
+        log.writeMeta(Map.of(NOTES, new String(Json.write(notes), UTF_8), HAS_PEERS, peers));
+        backUpRow(HAS_PEERS, peers);
         backUpRow(CLUSTER_ID, clusterId);
         store.backups().sync();
     }
 
     /**
-     * Returns the last stored addresses of the other servers by Raft ID. They may be out of date.
+     * Atomically makes this server the only voter of a new cluster, under a new Raft ID. The server
+     * keeps its state and all log entries, including uncommitted ones. JRaft must not be running.
      */
-    public SortedMap<String, InetSocketAddress> addresses() {
-        SortedMap<String, InetSocketAddress> addresses = new TreeMap<>();
-        for (String line : readMeta(ADDRESSES).lines().toList()) {
-            String[] fields = line.split(" ", 3);
-            addresses.put(fields[0], new InetSocketAddress(fields[1], Integer.parseInt(fields[2])));
-        }
-        return addresses;
+    public void recoverAsSoleVoter(String cluster, ClusterNotes notes) {
+        Map<String, String> rows = newInstallation(cluster, notes);
+        log.appendSoleVoterConfiguration(rows.getOrDefault(RAFT_ID, ""), hardState.getTerm(), rows);
+        loadMeta();
+        saveNotes(notes, false);
     }
 
     /**
-     * Durably stores the addresses of the other servers, so that this server can reconnect
-     * immediately after a restart. Also backs up the addresses and the cluster ID outside the
-     * database, for use if the database is damaged.
+     * Moves the Raft data into a new subdirectory, and makes this an empty server of a cluster with
+     * a new Raft ID. The term is kept, so that it never decreases within a process. JRaft must not
+     * be running.
+     *
+     * @return the subdirectory, which is a data directory of its own
      */
-    public void saveAddresses(SortedMap<String, InetSocketAddress> addresses) {
-        var lines = new StringBuilder();
-        addresses.forEach((raftId, address) -> {
-            String host = address.getAddress().getHostAddress();
-            lines.append(raftId + " " + host + " " + address.getPort() + "\n");
-        });
-        writeAddresses(lines.toString());
+    public Path setAside(String cluster) throws IOException {
+        Path archive =
+                dataDir.resolve("set-aside-" + TIMESTAMP.format(LocalDateTime.now(ZoneOffset.UTC)));
+        store.copyTo(archive);
+        // Move the snapshots first. After a crash, a snapshot without its log would count as data
+        // of the new cluster, whereas a log without its snapshot is detected as damage.
+        snapshots.moveTo(archive);
+        log.clear(newInstallation(cluster, ClusterNotes.NONE));
+        loadMeta();
+        saveNotes(ClusterNotes.NONE, true);
+        return archive;
     }
 
-    /** Stops the process immediately with a message for the operator. */
-    public void halt(String reason) {
-        System.err.println("==> stopping server immediately: " + reason);
-        LOG.error("stopping server immediately: reason=\"{}\"", reason);
-        store.stop(4);
+    /**
+     * Keeps this server from starting again, because the leader's log conflicts with its state.
+     *
+     * @return the message for the operator
+     */
+    String markDiverged(String conflict) {
+        try {
+            PrivateFiles.createDirectory(dataDir.resolve("raft"));
+            DurableFiles.replace(dataDir.resolve(DIVERGED), (conflict + "\n").getBytes(UTF_8));
+        } catch (IOException e) {
+            LOG.error("failed to record the log conflict: error=\"{}\"", DurableFiles.explain(e));
+        }
+        return divergedMessage(conflict);
+    }
+
+    private String divergedMessage(String conflict) {
+        return ("this server has applied writes that conflict with the leader's log: %s. A "
+                        + "server's disk was probably copied or rolled back. This server's data is "
+                        + "unchanged. To rejoin the cluster, move %s to another location. To read "
+                        + "this server's writes, delete %s and recover the server with peers.json "
+                        + "in a separate network")
+                .formatted(conflict, dataDir, dataDir.resolve(DIVERGED));
     }
 
     /**

@@ -246,6 +246,11 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
+    public Optional<String> clusterProblem() {
+        return local.clusterProblem();
+    }
+
+    @Override
     public Freshness freshness() {
         return local.freshness();
     }

@@ -20,6 +20,7 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.Cache;
+import org.rocksdb.Checkpoint;
 import org.rocksdb.ColumnFamilyDescriptor;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ColumnFamilyOptions;
@@ -301,6 +302,24 @@ public class NodeStore implements AutoCloseable {
             throw halt("written", e);
         } finally {
             runningWrites.remove(Thread.currentThread());
+        }
+    }
+
+    /**
+     * Creates a data directory that contains a consistent copy of this database. The copy shares
+     * immutable files with the original through hard links.
+     */
+    public void copyTo(Path dataDir) throws IOException {
+        DataDirectory.open(dataDir).close();
+        Path target = dataDir.resolve(directory.database().getFileName());
+        Files.delete(target);
+        lockIfOpen();
+        try (var checkpoint = Checkpoint.create(db)) {
+            DiskIo.run(() -> checkpoint.createCheckpoint(target.toString()));
+        } catch (RocksDBException e) {
+            throw new IOException("failed to copy the database to " + target, e);
+        } finally {
+            closeLock.readLock().unlock();
         }
     }
 

@@ -14,9 +14,7 @@ import java.util.TreeSet;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AutopilotConfig;
-import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
-import registry.server.autopilot.ServerMetadata.BootstrapVote;
 import registry.server.raft.MemberChange;
 
 /**
@@ -95,7 +93,9 @@ class ReplacedServersTest {
                 boolean failed =
                         !isRunning(server)
                                 && now >= stopped.get(server) + FAILURE_DETECTION_SECONDS;
-                members.add(member(server, failed ? State.FAILED : State.ALIVE));
+                members.add(
+                        new VoterChangePlanner.Candidate(
+                                server, server, failed ? State.FAILED : State.ALIVE));
             }
         }
         var config =
@@ -109,23 +109,8 @@ class ReplacedServersTest {
                         sinceLastContact,
                         learners,
                         ready,
-                        config,
-                        Duration.ofHours(72))
-                .next(members, "one", String::equals);
-    }
-
-    private static VoterChangePlanner.Candidate member(String name, State state) {
-        return new VoterChangePlanner.Candidate(
-                new MembershipView.Peer(
-                        name,
-                        name,
-                        "127.0.0.1",
-                        true,
-                        8300,
-                        state,
-                        new TreeMap<>(),
-                        new TreeMap<>()),
-                new ServerMetadata(name, "one", 3, BootstrapVote.NONE));
+                        config)
+                .next(members, String::equals);
     }
 
     private void apply(MemberChange change) {
@@ -202,10 +187,6 @@ class ReplacedServersTest {
         awaitOnlyNewVoters();
     }
 
-    /**
-     * With five voters, the leader must keep a dead voter until a replacement is available or
-     * {@code deadServerDelay} has passed. The dead voter may return and be needed for a quorum.
-     */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
     void keepsQuorumWhenReplacingTwoServersTogether(int stabilizationTime) {
@@ -219,16 +200,12 @@ class ReplacedServersTest {
         awaitPromotion("f");
         stop("c");
         advance(30);
-        assertThat(voters).hasSize(5).contains("c", "d", "e", "f");
+        assertThat(voters).containsExactly("d", "e", "f");
     }
 
-    /**
-     * A voter that is down for only 30 seconds must not be removed, even if two new voters have
-     * joined the cluster.
-     */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
-    void rebootedServerRemainsVoter(int stabilizationTime) {
+    void rebootedServerBecomesVoterAgain(int stabilizationTime) {
         stabilization = stabilizationTime;
         start("d");
         start("e");
@@ -236,8 +213,9 @@ class ReplacedServersTest {
         for (String server : List.of("c", "b", "a")) {
             stop(server);
             advance(30);
+            assertThat(voters).hasSize(4);
             stopped.remove(server);
-            tick(9);
+            awaitPromotion(server);
             assertThat(voters).containsExactly("a", "b", "c", "d", "e");
         }
     }

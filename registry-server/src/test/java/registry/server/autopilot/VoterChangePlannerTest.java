@@ -10,12 +10,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import registry.api.AutopilotConfig;
-import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
-import registry.server.autopilot.ServerMetadata.BootstrapVote;
 import registry.server.raft.MemberChange;
 import registry.server.raft.MemberChange.AddLearner;
 import registry.server.raft.MemberChange.AddVoter;
@@ -25,30 +22,15 @@ import registry.server.raft.MemberChange.RemoveVoter;
 class VoterChangePlannerTest {
     private static final Set<String> ABC = Set.of("a1", "b1", "c1");
     private static final Duration STABLE = AutopilotConfig.DEFAULT.serverStabilizationTime();
-    private static final Duration DELAY = Duration.ofHours(72);
+    private static final Duration LONG = Duration.ofHours(72);
 
     private static VoterChangePlanner.Candidate member(String raftId, State state) {
-        return member(raftId, state, "c1");
-    }
-
-    private static VoterChangePlanner.Candidate member(String raftId, State state, String cluster) {
-        String name = raftId.substring(0, 1);
-        return new VoterChangePlanner.Candidate(
-                new MembershipView.Peer(
-                        name,
-                        name,
-                        "127.0.0.1",
-                        true,
-                        8300,
-                        state,
-                        new TreeMap<>(),
-                        new TreeMap<>()),
-                new ServerMetadata(raftId, cluster, 3, BootstrapVote.NONE));
+        return new VoterChangePlanner.Candidate(raftId, raftId.substring(0, 1), state);
     }
 
     private static List<MemberChange> next(
             VoterChangePlanner voters, VoterChangePlanner.Candidate... members) {
-        return voters.next(Arrays.asList(members), "c1", (raftId, name) -> raftId.startsWith(name));
+        return voters.next(Arrays.asList(members), (raftId, name) -> raftId.startsWith(name));
     }
 
     /** A builder for the planner's input, as seen by the leader "a1". */
@@ -105,8 +87,7 @@ class VoterChangePlannerTest {
                     sinceLastContact,
                     learners,
                     ready,
-                    autopilot,
-                    DELAY);
+                    autopilot);
         }
 
         /**
@@ -138,7 +119,6 @@ class VoterChangePlannerTest {
         assertThat(new Group(ABC).learner("d1").next()).isEmpty();
         assertThat(new Group(ABC).ready("d1", SHORT).next()).isEmpty();
         assertThat(new Group(ABC).ready("d1", STABLE).next()).containsExactly(new AddVoter("d1"));
-        assertThat(next(new Group(ABC).planner(), member("e1", State.ALIVE, "other"))).isEmpty();
     }
 
     @Test
@@ -155,6 +135,7 @@ class VoterChangePlannerTest {
                         group("a1", "b1", "c1", "d1", "e1")
                                 .unresponsive("e1", STABLE)
                                 .ready("f1", STABLE)
+                                .autopilot(true, 5, STABLE)
                                 .next())
                 .containsExactly(new AddVoter("f1"), new RemoveVoter("e1"));
     }
@@ -186,46 +167,36 @@ class VoterChangePlannerTest {
      */
     @Test
     void keepsVoterThatIsAliveInGossipOrRaft() {
-        Group four = group("a1", "b1", "c1", "d1").unresponsive("d1", DELAY);
+        Group four = group("a1", "b1", "c1", "d1").unresponsive("d1", LONG);
         assertThat(four.next("d1")).isEmpty();
         assertThat(next(group("a1", "b1", "c1", "d1").planner(), member("d1", State.FAILED)))
                 .isEmpty();
     }
 
     @Test
-    void removesDeadVoterWhenVoterCountIsEven() {
+    void removesDeadVoterIfThreeVotersRemain() {
         assertThat(group("a1", "b1", "c1", "d1").unresponsive("d1", STABLE).next())
                 .containsExactly(new RemoveVoter("d1"));
         assertThat(group("a1", "b1", "c1", "d1").unresponsive("d1", SHORT).next()).isEmpty();
         assertThat(new Group(ABC).unresponsive("c1", STABLE).next()).isEmpty();
-        assertThat(group("a1", "b1", "c1", "d1", "e1").unresponsive("e1", STABLE).next()).isEmpty();
+        assertThat(group("a1", "b1", "c1", "d1", "e1").unresponsive("e1", STABLE).next())
+                .containsExactly(new RemoveVoter("e1"));
     }
 
-    /**
-     * Both dead voters must stay, because either may return and be needed for a quorum if more
-     * servers fail.
-     */
     @Test
-    void keepsTwoDeadVotersOfFive() {
+    void removesLongestDeadVoterFirst() {
         Group five = group("a1", "b1", "c1", "d1", "e1").unresponsive("d1", STABLE);
-        assertThat(five.unresponsive("e1", STABLE).next()).isEmpty();
-    }
-
-    @Test
-    void removesDeadVoterAfterDeadServerDelay() {
-        Group five = group("a1", "b1", "c1", "d1", "e1");
-        assertThat(five.unresponsive("e1", DELAY.minusMillis(1)).next()).isEmpty();
-        assertThat(five.unresponsive("e1", DELAY).next()).containsExactly(new RemoveVoter("e1"));
+        assertThat(five.unresponsive("e1", LONG).next()).containsExactly(new RemoveVoter("e1"));
     }
 
     @Test
     void keepsDeadVoterWhenOnlyThreeVotersExist() {
-        assertThat(new Group(ABC).unresponsive("c1", DELAY).next()).isEmpty();
+        assertThat(new Group(ABC).unresponsive("c1", LONG).next()).isEmpty();
     }
 
     @Test
     void respectsMinQuorumAndDisabledCleanup() {
-        Group four = group("a1", "b1", "c1", "d1").unresponsive("d1", DELAY);
+        Group four = group("a1", "b1", "c1", "d1").unresponsive("d1", LONG);
         assertThat(four.autopilot(true, 4, STABLE).next()).isEmpty();
         assertThat(four.autopilot(false, 0, STABLE).next()).isEmpty();
         assertThat(four.ready("e1", STABLE).next()).containsExactly(new AddVoter("e1"));
@@ -280,10 +251,10 @@ class VoterChangePlannerTest {
 
     @Test
     void keepsVoterThatIsNeededForQuorum() {
-        Group group = new Group(ABC).unresponsive("b1", DELAY);
-        assertThat(group.planner().hasQuorumWithout("b1")).isTrue();
-        assertThat(group.planner().hasQuorumWithout("c1")).isFalse();
-        assertThat(group("a1").planner().hasQuorumWithout("a1")).isFalse();
+        Group group = new Group(ABC).unresponsive("b1", LONG);
+        assertThat(VoterChangePlanner.hasQuorumWithout("b1", ABC, group.responsive)).isTrue();
+        assertThat(VoterChangePlanner.hasQuorumWithout("c1", ABC, group.responsive)).isFalse();
+        assertThat(VoterChangePlanner.hasQuorumWithout("a1", Set.of("a1"), Set.of("a1"))).isFalse();
         assertThat(next(group.planner(), member("c1", State.LEFT), member("b1", State.ALIVE)))
                 .isEmpty();
     }

@@ -93,7 +93,7 @@ final class FaultCluster implements AutoCloseable {
                                 config(),
                                 gossip.viewOf(name, network::advertisedPort),
                                 applied,
-                                port -> network.up(name, port));
+                                (raftId, port) -> network.up(name, port, raftId));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

@@ -21,7 +21,6 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
-import registry.server.raft.RaftStorage;
 
 /**
  * A set of TCP proxies between the servers. They drop, duplicate and delay frames according to the
@@ -46,6 +45,7 @@ final class FaultyNetwork implements AutoCloseable {
 
     private final Map<Link, LinkCondition> conditions = new ConcurrentHashMap<>();
     private final Map<String, ServerProxy> proxies = new ConcurrentHashMap<>();
+    private final Map<String, String> names = new ConcurrentHashMap<>();
     private final Map<String, Integer> ports = new ConcurrentHashMap<>();
 
     /**
@@ -75,8 +75,10 @@ final class FaultyNetwork implements AutoCloseable {
         return proxies.computeIfAbsent(server, ServerProxy::new).socket.getLocalPort();
     }
 
-    /** Records the port on which a server listens. */
-    void up(String server, int port) {
+    /** Records the port on which a server listens, and the IDs by which it introduces itself. */
+    void up(String server, int port, String raftId) {
+        names.put("id-" + server, server);
+        names.put(raftId, server);
         ports.put(server, port);
     }
 
@@ -147,13 +149,10 @@ final class FaultyNetwork implements AutoCloseable {
                 in.skipNBytes(in.readUnsignedByte()); // Skip the cluster ID.
                 String id = new String(in.readNBytes(in.readUnsignedByte()), UTF_8);
                 in.reset();
-                String from =
-                        proxies.keySet().stream()
-                                .filter(name ->
-                                        id.equals("id-" + name)
-                                                || RaftStorage.belongsToNode(id, name))
-                                .findFirst()
-                                .orElseThrow(() -> new IOException("unknown caller " + id));
+                String from = names.get(id);
+                if (from == null) {
+                    throw new IOException("unknown caller " + id);
+                }
                 connect(new Link(from, to), caller, in);
             } catch (IOException e) {
                 forget(caller);

@@ -13,8 +13,8 @@ import registry.server.raft.RaftStorage;
 import registry.server.storage.RowBackups;
 
 /**
- * Tests the backup copy of the peer addresses that {@code RowBackups} keeps outside the database. A
- * server with a damaged database uses this copy to find out whether it has peers.
+ * Tests the record of whether a server has peers, which {@code RowBackups} keeps outside the
+ * database. A server with a damaged database relies on this copy.
  */
 class PeerAddressCopyTest {
     @TempDir Path tmp;
@@ -32,13 +32,12 @@ class PeerAddressCopyTest {
     }
 
     @Test
-    void restartRewritesLostCopyAlthoughAddressesAreUnchanged() {
+    void restartRewritesLostCopyAlthoughPeersAreUnchanged() {
         try (var cluster = new FaultCluster(tmp, 3).start()) {
             Node node = cluster.nodes.getFirst();
             awaitBackups(node);
 
-            // The simulated crash keeps only the database and the snapshots, so the backup of the
-            // peer addresses is lost.
+            // The simulated crash keeps only the database and the snapshots, so the copy is lost.
             node.kill(false);
             node.start();
 

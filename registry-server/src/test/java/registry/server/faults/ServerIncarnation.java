@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.ObjIntConsumer;
 import registry.api.KvWrite;
 import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
@@ -64,12 +65,12 @@ final class ServerIncarnation implements AutoCloseable {
             ServerConfig config,
             MembershipView members,
             AppliedWrites log,
-            java.util.function.IntConsumer listening)
+            ObjIntConsumer<String> listening)
             throws IOException {
         this.dir = dir;
         this.address = config.address() + ":" + config.rpcPort();
         this.store = TornStore.open(dir);
-        this.storage = new RaftStorage(store, config.dataDir(), config.nodeName());
+        this.storage = new RaftStorage(store, config.dataDir(), config.nodeId());
         this.state = new StateStore(new StateWatches(BlockingQueries::wake));
         var responseCache = BlockingQueries.newCache();
         this.leader = new LeaderLoop(Clock.SYSTEM);
@@ -83,7 +84,7 @@ final class ServerIncarnation implements AutoCloseable {
                         HeapMonitor.ofProcess());
         this.transport = new Transport(storage::clusterId, null);
         InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
-        listening.accept(at.getPort());
+        listening.accept(storage.raftId(), at.getPort());
         this.consensus =
                 new ClusterConsensus(
                         storage,

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.ByteArrayOutputStream;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.CatalogDeregistration;
@@ -175,11 +174,11 @@ class MemoryAdmissionControlTest {
         live = 25 * MB;
         assertThat(limit.propose(set("new", 1))).isEqualTo(true);
         // Server id-2 is not in the Raft configuration, so its full heap is ignored.
-        consensus.reportFacts("id-2", Map.of("heap", "5 full"));
+        consensus.reportHeap("id-2", 5 * MB, true);
         assertThat(limit.propose(set("newer", 1))).isEqualTo(true);
 
-        for (String heap : List.of("32", "100 full")) {
-            consensus.reportFacts("id-1", Map.of("heap", heap));
+        for (boolean isFull : List.of(false, true)) {
+            consensus.reportHeap("id-1", (isFull ? 100 : 32) * MB, isFull);
             assertRejected(set("newest", 1), "\"n1\"");
         }
     }

@@ -12,15 +12,12 @@ import com.alipay.sofa.jraft.error.RaftError;
 import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -34,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.rocksdb.RocksDBException;
 import registry.api.ApiException;
 import registry.api.ApiException.Kind;
+import registry.rpc.membership.ClusterNotes;
 import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 import registry.server.storage.TornStore;
@@ -189,16 +187,15 @@ class JraftNodeTest {
     }
 
     /**
-     * The cluster ID and the peer addresses must be backed up, because they are needed to repair a
-     * damaged database.
+     * The cluster ID and the existence of peers must be backed up, because they are needed to
+     * repair a damaged database.
      */
     @Test
-    void backsUpClusterIdAndPeerAddresses() throws IOException {
+    void backsUpClusterIdAndWhetherThereArePeers() throws IOException {
         try (NodeStore store = NodeStore.open(tmp)) {
             RaftStorage storage = new RaftStorage(store, tmp, "n1");
             storage.bind("c1", List.of());
-            storage.saveAddresses(
-                    new TreeMap<>(Map.of("r2", new InetSocketAddress("10.0.0.2", 8300))));
+            storage.saveNotes(ClusterNotes.NONE, true);
         }
         List<RowBackups.Row> backups = new RowBackups(tmp).read();
         assertThat(RaftStorage.clusterId(backups)).isEqualTo("c1");

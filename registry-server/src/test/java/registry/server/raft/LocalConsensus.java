@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import registry.api.ApiException;
+import registry.rpc.membership.ServerStatus;
 
 /**
  * A single-node {@link Consensus} that has no log. By default, it is the leader and applies each
@@ -165,15 +166,15 @@ public final class LocalConsensus implements Consensus {
     @Override
     public void close() {}
 
-    private volatile Map<String, Map<String, String>> reportedFacts = Map.of();
+    private volatile Map<String, ServerStatus.Heap> heaps = Map.of();
 
-    public void reportFacts(String nodeId, Map<String, String> facts) {
-        reportedFacts = Map.of(nodeId, facts);
+    public void reportHeap(String nodeId, long maxBytes, boolean isFull) {
+        heaps = Map.of(nodeId, new ServerStatus.Heap(maxBytes, isFull));
     }
 
     @Override
-    public Map<String, Map<String, String>> reportedFacts() {
-        return reportedFacts;
+    public Map<String, ServerStatus.Heap> heaps() {
+        return heaps;
     }
 
     private volatile String clusterId = "";

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.rocksdb.RocksDBException;
 import registry.api.ApiException;
+import registry.common.os.DurableFiles;
 import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.TornStore;
@@ -45,6 +47,9 @@ class RaftClusterTest {
     private final Map<String, InetSocketAddress> addresses = new ConcurrentHashMap<>();
     private final Map<String, Member> members = new LinkedHashMap<>();
     private int raftMultiplier = 5;
+
+    /** The Raft ID of the server to and from which no new connection is opened. */
+    private volatile String isolated = "";
 
     @BeforeEach
     void bootstrap() throws IOException {
@@ -125,6 +130,76 @@ class RaftClusterTest {
                         .withMessageContaining("No cluster leader");
             }
         }
+    }
+
+    @Test
+    void serverStopsAndStaysStoppedWhenTheLeaderLacksAnAppliedWrite() throws Exception {
+        Member witness = leader();
+        List<Member> rolledBack = others(witness);
+        write(witness, 0, 5);
+        for (Member member : rolledBack) {
+            member.store.copyTo(tmp.resolve("backup-" + member.raftId));
+        }
+        write(leader(), 5, 10);
+        await().atMost(20, SECONDS).until(() -> witness.stateMachine.numbers().length == 10);
+
+        isolated = witness.raftId;
+        for (Member member : rolledBack) {
+            member.stop();
+            DurableFiles.deleteTree(member.dir);
+            Files.move(tmp.resolve("backup-" + member.raftId), member.dir);
+        }
+        // Restart the rolled-back servers until one leads in a term that the witness has not seen.
+        Member newLeader;
+        do {
+            rolledBack.forEach(Member::stop);
+            for (Member member : rolledBack) {
+                member.open();
+                member.start(List.of());
+            }
+            await().atMost(20, SECONDS).until(() -> !witness.consensus.isLeader());
+            newLeader = leader();
+        } while (term(newLeader) <= term(witness));
+        write(newLeader, 100, 120);
+        witness.mayVote = false;
+        isolated = "";
+
+        await().atMost(20, SECONDS)
+                .until(() -> witness.fatalError.contains("conflict with the leader's log"));
+        assertThat(witness.stateMachine.numbers())
+                .containsExactlyInAnyOrder(LongStream.range(0, 10).toArray());
+        witness.stop();
+        try (var store = TornStore.open(witness.dir)) {
+            assertThatThrownBy(() -> new RaftStorage(store, witness.dir, TestServer.NODE_ID))
+                    .hasMessageContaining("raft/diverged");
+        }
+    }
+
+    private static long term(Member member) {
+        return Long.parseLong(member.consensus.stats().get("term"));
+    }
+
+    @Test
+    void serverThatMayNotVoteStoresEntriesButElectsNoLeader() {
+        Member leader = leader();
+        List<Member> followers = others(leader);
+        members.values().forEach(member -> member.mayVote = member != followers.getFirst());
+        write(leader, 0, 5);
+        await().atMost(20, SECONDS)
+                .until(() -> followers.getFirst().stateMachine.numbers().length == 5);
+
+        leader.stop();
+        await().atMost(20, SECONDS)
+                .until(() ->
+                        followers.stream()
+                                .allMatch(
+                                        member -> member.consensus.members().leaderId().isEmpty()));
+        await().during(2, SECONDS)
+                .atMost(20, SECONDS)
+                .until(() -> followers.stream().noneMatch(member -> member.consensus.isLeader()));
+
+        followers.getFirst().mayVote = true;
+        assertThat(leader()).isIn(followers);
     }
 
     @Test
@@ -549,12 +624,14 @@ class RaftClusterTest {
         private JraftNode consensus;
         private RecordingStateMachine stateMachine = new RecordingStateMachine();
         private volatile boolean running;
+        private volatile boolean mayVote = true;
+        private volatile String fatalError = "";
         private volatile long quorumMillis = -1;
 
         Member(String name) throws IOException {
             dir = tmp.resolve(name);
             open();
-            RaftStorage storage = new RaftStorage(store, dir, name);
+            RaftStorage storage = new RaftStorage(store, dir, TestServer.NODE_ID);
             storage.bind("c1", List.of());
             raftId = storage.raftId();
         }
@@ -565,7 +642,7 @@ class RaftClusterTest {
 
         void start(List<String> initialVoters) throws IOException {
             ServerConfig config = TestServer.config(dir, 40_000, raftMultiplier);
-            RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeName());
+            RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeId());
             if (!initialVoters.isEmpty()) {
                 storage.bind("c1", initialVoters);
             }
@@ -576,10 +653,15 @@ class RaftClusterTest {
                             config,
                             stateMachine,
                             (reason, cause) -> {
+                                fatalError = reason + ": " + cause.getMessage();
                                 throw new AssertionError(reason, cause);
                             },
                             transport,
-                            addresses::get,
+                            peer ->
+                                    isolated.equals(raftId) || isolated.equals(peer)
+                                            ? null
+                                            : addresses.get(peer),
+                            () -> mayVote,
                             new RaftListener() {
                                 @Override
                                 public void quorumChecked(long millis) {

@@ -142,7 +142,7 @@ class RaftConnectionsTest {
             // Use an election timeout of one minute, because the test sends no periodic heartbeats
             // and the follower must not forget its leader.
             ServerConfig config = TestServer.config(dir, TestServer.SNAPSHOT_BYTES, 600);
-            RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeName());
+            RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeId());
             storage.bind("c1", List.of(storage.raftId(), "peer"));
             InetSocketAddress at = transport.listen(LOOPBACK);
             AppendEntriesRequest probe =
@@ -172,6 +172,7 @@ class RaftConnectionsTest {
                             storage::halt,
                             transport,
                             this::address,
+                            () -> true,
                             new RaftListener() {})) {
                 PeerDialer leader =
                         peer.dial(storage.raftId(), unresponsiveProtocol("peer"), () -> at, 100);

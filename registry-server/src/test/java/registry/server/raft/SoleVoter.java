@@ -15,7 +15,7 @@ public final class SoleVoter {
     /** Starts a sole voter without waiting for it to become the leader. */
     public static JraftNode start(NodeStore store, ServerConfig config, StateMachine stateMachine)
             throws IOException {
-        RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeName());
+        RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeId());
         if (storage.clusterId().isEmpty()) {
             storage.bind(UUID.randomUUID().toString(), List.of(storage.raftId()));
         }
@@ -31,6 +31,13 @@ public final class SoleVoter {
             throws IOException {
         var closed = new Transport(storage::clusterId, null);
         return new JraftNode(
-                storage, config, stateMachine, onFatalError, closed, raftId -> null, listener);
+                storage,
+                config,
+                stateMachine,
+                onFatalError,
+                closed,
+                raftId -> null,
+                () -> true,
+                listener);
     }
 }

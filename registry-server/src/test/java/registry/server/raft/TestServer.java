@@ -12,6 +12,7 @@ import registry.server.storage.NodeStore;
 
 /** A single-server Raft cluster with its own database. */
 final class TestServer implements AutoCloseable {
+    static final String NODE_ID = "7f1bb9cb-5cd8-4e46-a2e9-3b5a1cbb3a55";
     static final long SNAPSHOT_BYTES = 16 << 20;
 
     final RecordingStateMachine stateMachine;
@@ -47,7 +48,7 @@ final class TestServer implements AutoCloseable {
 
     /** Returns Raft storage that is set up to bootstrap a single-server cluster. */
     static RaftStorage soleVoterStorage(NodeStore store, Path dir) throws IOException {
-        RaftStorage storage = new RaftStorage(store, dir, "agent-one");
+        RaftStorage storage = new RaftStorage(store, dir, NODE_ID);
         storage.bind("c1", List.of(storage.raftId()));
         return storage;
     }
@@ -61,7 +62,7 @@ final class TestServer implements AutoCloseable {
                 dir,
                 builder -> {
                     builder.nodeName = "agent-one";
-                    builder.nodeId = "7f1bb9cb-5cd8-4e46-a2e9-3b5a1cbb3a55";
+                    builder.nodeId = NODE_ID;
                     builder.options =
                             ServerConfig.Options.of(options -> {
                                 options.raftMultiplier = raftMultiplier;

@@ -160,7 +160,8 @@ public final class RetryJoin {
         }
     }
 
-    private synchronized List<String> names() {
+    /** Returns the join addresses. */
+    public synchronized List<String> names() {
         return List.copyOf(names);
     }
 

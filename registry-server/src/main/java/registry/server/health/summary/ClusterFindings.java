@@ -1,7 +1,17 @@
 package registry.server.health.summary;
 
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BinaryOperator;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import registry.api.HealthSummary.Finding;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
@@ -9,12 +19,14 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 import registry.rpc.membership.MembershipView.Peer;
+import registry.rpc.membership.ServerStatus;
+import registry.server.raft.Consensus;
 
 /**
- * The health summary findings about gossip members that belong to another cluster. Each finding
- * includes the commands that fix the problem.
+ * The health summary findings about gossip members that belong to another cluster, and about
+ * servers that wait for an operator.
  */
-final class ClusterFindings {
+public final class ClusterFindings {
     private static final int MAX_NAMES = 5;
 
     private ClusterFindings() {}
@@ -24,31 +36,99 @@ final class ClusterFindings {
      * one problem, and all such client agents as another.
      *
      * @param foreign the live members of other clusters
+     * @param statuses see {@link Consensus#statuses}
      * @param caller determines which nodes the messages may name
      */
-    static List<Finding> of(List<Peer> foreign, Authorizer caller) {
+    static List<Finding> of(
+            List<Peer> foreign, List<ServerStatus> statuses, Authorizer caller, Instant now) {
         List<Finding> problems = new ArrayList<>();
         List<Peer> servers = foreign.stream().filter(Peer::server).toList();
+        Predicate<String> mayName = name -> caller.allows(Permission.read(Resource.NODE, name));
         if (!servers.isEmpty()) {
+            Set<String> nodeIds = servers.stream().map(Peer::id).collect(Collectors.toSet());
+            List<ServerStatus> visible =
+                    statuses.stream()
+                            .filter(status ->
+                                    status.equals(statuses.getFirst())
+                                            || nodeIds.contains(status.server().nodeId()))
+                            .toList();
             String message =
-                    ("Two clusters share this gossip pool: the servers of the other cluster "
-                                    + "are %s. Run \"registry leave\" on each of those servers. Before "
-                                    + "you start them again, do one of the following. To keep the "
-                                    + "clusters separate, remove this cluster's addresses from their "
-                                    + "retry_join setting. To add them to this cluster without their "
-                                    + "data, move their data directories elsewhere")
-                            .formatted(names(servers, caller));
+                    ("Two clusters share this gossip pool: the servers of the other cluster are "
+                                    + "%s.%s Decide which cluster to keep, and save a snapshot of both. "
+                                    + "Then run \"registry leave\" on each server of the cluster that "
+                                    + "you do not keep. Start such a server again with an empty data "
+                                    + "directory, or with a retry_join setting that keeps it separate")
+                            .formatted(names(servers, caller), compare(visible, mayName, now));
             problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
+        }
+        for (ServerStatus status : statuses) {
+            String name = status.server().name();
+            if (!status.problem().isEmpty()
+                    && status.clusterId().equals(statuses.getFirst().clusterId())
+                    && mayName.test(name)) {
+                State state = statuses.getFirst().hasLeader() ? State.DEGRADED : State.DOWN;
+                problems.add(Finding.of(state, Subject.SERVERS, "", status.problem(), null));
+            }
         }
         List<Peer> clients = foreign.stream().filter(member -> !member.server()).toList();
         if (!clients.isEmpty()) {
             String message =
-                    ("Some client agents belong to another cluster: %s. To move an agent to this cluster, run \"registry leave\" on it and start it again"
-                                    + " with retry_join set to this cluster's servers")
+                    ("Some client agents belong to another cluster: %s. To move an agent to this cluster, set its retry_join to this cluster's servers, run \"registry leave\" on it and start it again")
                             .formatted(names(clients, caller));
             problems.add(Finding.of(State.DEGRADED, Subject.SERVERS, "", message, null));
         }
         return problems;
+    }
+
+    /**
+     * Returns the problem of a server that cannot evaluate the health summary because it has no
+     * current state.
+     *
+     * @param statuses see {@link Consensus#statuses}
+     * @param mayName whether other servers may be named. Tokens cannot be resolved without state.
+     */
+    public static Optional<String> withoutState(
+            List<ServerStatus> statuses, boolean mayName, Instant now) {
+        if (statuses.isEmpty()) {
+            return Optional.empty();
+        }
+        String problem = statuses.getFirst().problem();
+        if (clusters(statuses).size() < 2) {
+            return Optional.of(problem).filter(text -> !text.isEmpty());
+        }
+        return Optional.of(
+                (problem.isEmpty()
+                                ? "This server has no leader, and servers of several clusters respond"
+                                : problem)
+                        + "."
+                        + compare(statuses, _ -> mayName, now));
+    }
+
+    /** Returns the most advanced server of each cluster. */
+    private static Collection<ServerStatus> clusters(List<ServerStatus> statuses) {
+        Map<String, ServerStatus> clusters = new LinkedHashMap<>();
+        for (ServerStatus status : statuses) {
+            clusters.merge(
+                    status.clusterId(),
+                    status,
+                    BinaryOperator.maxBy(
+                            Comparator.comparingLong(each -> each.raft().lastIndex())));
+        }
+        clusters.remove("");
+        return clusters.values();
+    }
+
+    /** Returns one sentence per cluster, each with a leading space. */
+    private static String compare(
+            List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
+        return clusters(statuses).stream()
+                .map(status ->
+                        (status.clusterId().equals(statuses.getFirst().clusterId())
+                                        ? " This is "
+                                        : " The other is ")
+                                + status.describeCluster(now, mayName)
+                                + ".")
+                .collect(Collectors.joining());
     }
 
     private static String names(List<Peer> members, Authorizer caller) {

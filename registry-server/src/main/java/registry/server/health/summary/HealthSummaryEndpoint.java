@@ -188,7 +188,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                         all.stream().filter(member -> !cluster.isForeign(member)).toList(),
                         caller,
                         now));
-        problems.addAll(ClusterFindings.of(cluster.foreign(all), caller));
+        problems.addAll(
+                ClusterFindings.of(cluster.foreign(all), consensus.statuses(), caller, now));
         HealthSummary summary =
                 new HealthEvaluator(state, servers(), unreachableHosts, now, service)
                         .evaluate(problems);

@@ -1,5 +1,7 @@
 package registry.rpc.membership;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.net.InetSocketAddress;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -9,13 +11,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.common.net.IpAddresses;
-import registry.common.util.ByteArrays;
 import registry.rpc.encryption.Admission.Role;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
@@ -23,54 +25,66 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * A poller that requests the {@link ServerIdentity} of the servers at a set of addresses. The
+ * A poller that requests the {@link ServerStatus} of the servers at a set of addresses. The
  * protocol works across clusters, so an agent can find out which cluster a server belongs to before
  * sending it any other request. This class is thread-safe.
  */
-public final class ServerIdentityPoller implements AutoCloseable {
+public final class ServerStatusPoller implements AutoCloseable {
     /** The maximum number of server addresses that are taken from gossip. */
     private static final int MAX_ADDRESSES = 64;
 
+    private static final int MAX_ADDRESS_BYTES = 64;
     private static final byte PROTOCOL_ID = 4;
-    private static final byte IDENTIFY = 1;
+    private static final byte STATUS = 1;
     private static final int MAX_FRAME_BYTES = 64 << 10;
     private static final long REQUEST_TIMEOUT_MILLIS = 5_000;
     private static final long MAX_RECONNECT_DELAY_MILLIS = 500;
 
-    private static final Logger log = LoggerFactory.getLogger(ServerIdentityPoller.class);
+    private static final Logger log = LoggerFactory.getLogger(ServerStatusPoller.class);
 
     private final Transport transport;
     private final String datacenter;
     private final String nodeId;
+    private final byte[] requestBody;
     private final Runnable onChange;
     private final Map<String, Target> targets = new ConcurrentHashMap<>();
-
-    /**
-     * A server's response to an identity request. The poller reports a response only while its
-     * connection is open. The transport closes the connection if nothing is received for five
-     * seconds after a request.
-     *
-     * @param requestedAt the {@code System.nanoTime()} at which the request was sent
-     */
-    public record Response(ServerIdentity server, long requestedAt) {}
 
     /**
      * Creates a poller with no addresses.
      *
      * @param datacenter the local datacenter; servers in other datacenters are ignored
-     * @param onChange called when a server connects or reports a different identity; must not block
+     * @param address the RPC address of the polling server, or an empty string on a client agent
+     * @param onChange called when a server connects or reports a different status; must not block
      */
-    public ServerIdentityPoller(
-            Transport transport, String datacenter, String nodeId, Runnable onChange) {
+    public ServerStatusPoller(
+            Transport transport,
+            String datacenter,
+            String nodeId,
+            String address,
+            Runnable onChange) {
+        this.requestBody = address.getBytes(UTF_8);
         this.transport = transport;
         this.datacenter = datacenter;
         this.nodeId = nodeId;
         this.onChange = onChange;
     }
 
-    /** Returns the server side of the identity protocol. */
-    public static Protocol service(String nodeId, Supplier<ServerIdentity> identity) {
-        return protocol(nodeId, request -> request.reply(Json.write(identity.get())));
+    /**
+     * Returns the server side of the status protocol.
+     *
+     * @param onCaller receives the unverified RPC address of each server that sends a request
+     */
+    public static Protocol service(
+            String nodeId, Supplier<ServerStatus> status, Consumer<String> onCaller) {
+        return protocol(
+                nodeId,
+                request -> {
+                    byte[] address = request.body();
+                    if (address.length > 0 && address.length <= MAX_ADDRESS_BYTES) {
+                        onCaller.accept(new String(address, UTF_8));
+                    }
+                    request.reply(Json.write(status.get()));
+                });
     }
 
     private static Protocol protocol(String nodeId, PeerConnection.Handler handler) {
@@ -80,7 +94,7 @@ public final class ServerIdentityPoller implements AutoCloseable {
                 handler,
                 MAX_FRAME_BYTES,
                 2 * MAX_FRAME_BYTES,
-                Thread.ofVirtual().name("identity-connection-", 0).factory(),
+                Thread.ofVirtual().name("status-connection-", 0).factory(),
                 Role.CLIENT,
                 false,
                 0);
@@ -94,9 +108,14 @@ public final class ServerIdentityPoller implements AutoCloseable {
      * priority, followed by live servers.
      */
     public static Map<String, MembershipView.State> proposedAddresses(MembershipView members) {
-        Set<String> joinTargets = members.joinTargets();
+        return proposedAddresses(members.all(), members.joinTargets());
+    }
+
+    /** Returns {@link #proposedAddresses(MembershipView)} for a snapshot of the members. */
+    public static Map<String, MembershipView.State> proposedAddresses(
+            List<MembershipView.Peer> members, Set<String> joinTargets) {
         Map<String, MembershipView.State> addresses = new HashMap<>();
-        members.all().stream()
+        members.stream()
                 .filter(member ->
                         member.server()
                                 && member.rpcPort() > 0
@@ -114,7 +133,7 @@ public final class ServerIdentityPoller implements AutoCloseable {
     }
 
     /**
-     * Requests the identity of the server at each address. Opens connections to new addresses, and
+     * Requests the status of the server at each address. Opens connections to new addresses, and
      * closes connections to addresses that are no longer in the set. Does not block.
      *
      * @param addresses RPC addresses as {@code ip:port}
@@ -129,20 +148,21 @@ public final class ServerIdentityPoller implements AutoCloseable {
             Target target = targets.computeIfAbsent(address, Target::new);
             PeerConnection connection = target.dialer.connection();
             if (connection != null) {
-                target.identify(connection);
+                target.requestStatus(connection);
             }
         }
     }
 
     /**
-     * Returns the latest response of each server. A response is omitted if the connection on which
-     * it arrived has since closed.
+     * Returns the latest status of each server, ordered by address. A status is omitted once its
+     * connection has closed. The transport closes a connection that is silent for five seconds.
      */
-    public List<Response> responses() {
+    public List<ServerStatus> responses() {
         return targets.values().stream()
                 .map(target -> target.latest)
                 .filter(latest -> latest != null && latest.connection().isOpen())
-                .map(latest -> Objects.requireNonNull(latest).response())
+                .map(latest -> Objects.requireNonNull(latest).status())
+                .sorted(Comparator.comparing(status -> status.server().address()))
                 .toList();
     }
 
@@ -151,7 +171,7 @@ public final class ServerIdentityPoller implements AutoCloseable {
         poll(Set.of());
     }
 
-    private record Received(PeerConnection connection, Response response) {}
+    private record Received(PeerConnection connection, ServerStatus status) {}
 
     private final class Target implements PeerConnection.Handler {
         private final AtomicReference<@Nullable PeerConnection> awaited = new AtomicReference<>();
@@ -176,45 +196,41 @@ public final class ServerIdentityPoller implements AutoCloseable {
 
         @Override
         public void opened(PeerConnection connection) {
-            identify(connection);
+            requestStatus(connection);
         }
 
         /**
-         * Requests the server's identity, unless an earlier request on this connection is still
+         * Requests the server's status, unless an earlier request on this connection is still
          * pending.
          */
-        void identify(PeerConnection connection) {
+        void requestStatus(PeerConnection connection) {
             if (awaited.getAndSet(connection) == connection) {
                 return;
             }
-            long requestedAt = System.nanoTime();
+
             connection
-                    .call(IDENTIFY, ByteArrays.NONE, REQUEST_TIMEOUT_MILLIS, 0)
-                    .thenAccept(body ->
-                            receive(
-                                    connection,
-                                    new Response(
-                                            Json.read(body, ServerIdentity.class), requestedAt)))
+                    .call(STATUS, requestBody, REQUEST_TIMEOUT_MILLIS, 0)
+                    .thenAccept(body -> receive(connection, Json.read(body, ServerStatus.class)))
                     .whenComplete((_, error) -> {
                         awaited.compareAndSet(connection, null);
                         if (error != null) {
                             log.debug(
-                                    "failed to identify server: address={} error=\"{}\"",
+                                    "failed to request server status: address={} error=\"{}\"",
                                     connection.host(),
                                     error.toString());
                         }
                     });
         }
 
-        private void receive(PeerConnection connection, Response response) {
-            if (!response.server().datacenter().equals(datacenter)) {
+        private void receive(PeerConnection connection, ServerStatus status) {
+            if (!status.datacenter().equals(datacenter)) {
                 return;
             }
             Received previous = latest;
-            latest = new Received(connection, response);
+            latest = new Received(connection, status);
             if (previous == null
                     || previous.connection() != connection
-                    || !previous.response().server().equals(response.server())) {
+                    || !previous.status().equals(status)) {
                 onChange.run();
             }
         }

@@ -1,0 +1,131 @@
+package registry.rpc.membership;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import registry.api.json.GoDuration;
+import registry.rpc.membership.ClusterNotes.Server;
+
+/**
+ * A server's description of itself. Any member can forge a gossip record, so agents request this
+ * status on the RPC port. The response is authenticated as strongly as the connection is, by TLS or
+ * by the gossip key.
+ *
+ * @param clusterId the cluster that the server's data belongs to; empty in {@link Phase#EMPTY}
+ * @param expect the server's {@code bootstrap_expect} setting, or 0 if it is not set
+ * @param provisional whether the server has bootstrapped alone, and has since accepted neither a
+ *     client's write nor another server
+ * @param removed the Raft IDs of the live servers that an operator has removed through this server
+ *     in the last minute
+ * @param problem why the server waits for an operator, or an empty string
+ */
+public record ServerStatus(
+        String datacenter,
+        Server server,
+        Phase phase,
+        String clusterId,
+        int expect,
+        BootstrapVote vote,
+        boolean provisional,
+        Raft raft,
+        ClusterNotes notes,
+        Resources resources,
+        List<String> removed,
+        String problem) {
+
+    public enum Phase {
+        /** The server has no data, and waits to join or bootstrap a cluster. */
+        EMPTY,
+        /** The server has found {@code peers.json}, and has not recovered yet. */
+        RECOVERING,
+        /** The server's data was written under another node ID, so Raft does not run. */
+        NODE_ID_CHANGED,
+        /** Raft runs, but the server does not vote until it has contacted its join addresses. */
+        STARTING,
+        /** Raft runs, but the server does not vote because a recovery has replaced its cluster. */
+        SUSPENDED,
+        ACTIVE;
+
+        /**
+         * Returns whether the server takes part in its cluster under the Raft ID that it reports.
+         */
+        public boolean isMember() {
+            return this == STARTING || this == SUSPENDED || this == ACTIVE;
+        }
+    }
+
+    /**
+     * A server's view of Raft.
+     *
+     * @param leader the Raft ID of the leader, or an empty string. A server reports itself only
+     *     while it is in contact with a quorum.
+     * @param voters the Raft IDs of the voters
+     * @param unreachable the Raft IDs of the voters to which the server has no connection
+     */
+    public record Raft(
+            String leader, List<String> voters, List<String> unreachable, long lastIndex) {
+        public static final Raft NOT_RUNNING = new Raft("", List.of(), List.of(), 0);
+    }
+
+    /**
+     * The state of a server's host and build.
+     *
+     * @param requiredFeatureLevel the feature level that the server's replicated state requires
+     */
+    public record Resources(boolean diskStalled, Heap heap, int requiredFeatureLevel) {}
+
+    public record Heap(long maxBytes, boolean full) {}
+
+    public String raftId() {
+        return server.raftId();
+    }
+
+    public boolean hasLeader() {
+        return !raft.leader().isEmpty();
+    }
+
+    public boolean isLeader() {
+        return raft.leader().equals(raftId());
+    }
+
+    public boolean isMemberOf(String cluster) {
+        return clusterId.equals(cluster) && phase.isMember();
+    }
+
+    /** Returns whether the server serves its cluster, or will do so without an operator. */
+    public boolean isServing() {
+        return phase == Phase.STARTING || phase == Phase.ACTIVE;
+    }
+
+    /**
+     * Describes the server's cluster for an operator who must choose between clusters.
+     *
+     * @param mayName tests whether the reader may see a node's name and address
+     */
+    public String describeCluster(Instant now, Predicate<String> mayName) {
+        String voters =
+                raft.voters().stream()
+                        .map(id -> id.equals(raftId()) ? Optional.of(server) : notes.server(id))
+                        .map(known ->
+                                known.filter(voter -> mayName.test(voter.name()))
+                                        .map(voter -> voter.name() + " at " + voter.address())
+                                        .orElse("(unknown)"))
+                        .sorted()
+                        .collect(Collectors.joining(", "));
+        long ageSeconds = Math.max(0, now.toEpochMilli() - notes.createdMillis()) / 1000;
+        return "cluster %s (voters: %s; age: %s; last index: %d; %s)"
+                .formatted(
+                        clusterId,
+                        voters.isEmpty() ? "unknown" : voters,
+                        notes.createdMillis() == 0
+                                ? "unknown"
+                                : GoDuration.format(Duration.ofSeconds(ageSeconds)),
+                        raft.lastIndex(),
+                        phase == Phase.SUSPENDED
+                                ? "suspended by a recovery"
+                                : hasLeader() ? "has a leader" : "has no leader");
+    }
+}

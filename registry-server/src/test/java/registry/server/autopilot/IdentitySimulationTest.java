@@ -1,0 +1,185 @@
+package registry.server.autopilot;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.ServerStatus;
+import registry.server.autopilot.IdentitySimulation.Bug;
+
+/**
+ * Runs random sequences of operator actions in {@link IdentitySimulation}, and checks that the
+ * hosts converge once the network has healed. {@code -Dregistry.seed} sets the first seed, and
+ * {@code -Dregistry.sequences} the number of sequences.
+ */
+class IdentitySimulationTest {
+    private static final int MAX_ACTIONS = 12;
+
+    @Test
+    void randomSequencesKeepOneHistoryAndConverge() {
+        run(Integer.getInteger("registry.sequences", 1_000), Bug.NONE);
+    }
+
+    @Tag("soak")
+    @Test
+    void manyRandomSequencesKeepOneHistoryAndConverge() {
+        run(100_000, Bug.NONE);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "IGNORES_CHANGED_NODE_ID, two nodes run under one Raft ID",
+        "OBEYS_CLAIM_DESPITE_LEADER, a server with a leader is suspended",
+        "VOTES_IMMEDIATELY, a server voted in a cluster that was replaced",
+        "IGNORES_CHANGED_JOIN_ADDRESSES, a client does not use the cluster at its join addresses"
+    })
+    void detectsIntroducedBug(Bug bug, String violation) {
+        assertThatThrownBy(() -> run(1_000, bug)).hasMessageStartingWith(violation);
+    }
+
+    private static void run(int sequences, Bug bug) {
+        long first = Long.getLong("registry.seed", 1);
+        for (long seed = first; seed < first + sequences; seed++) {
+            var world = new IdentitySimulation(seed, bug);
+            var operator = new SimulatedOperator(world);
+            operator.install();
+            for (int actions = 1 + world.random.nextInt(MAX_ACTIONS); actions > 0; actions--) {
+                operator.act();
+            }
+            operator.heal();
+            if (world.random.nextBoolean()) {
+                operator.startStopped();
+            }
+            world.hasWrites = false;
+            world.run(60);
+            running(world, host -> !host.isServer).forEach(host -> checkClient(world, host));
+            // A server that an operator has removed waits a minute before it can become a learner.
+            world.run(30);
+            running(world, host -> host.isServer).forEach(host -> checkServer(world, host));
+        }
+    }
+
+    private static List<SimulatedHost> running(
+            IdentitySimulation world, Predicate<SimulatedHost> filter) {
+        return world.hosts.stream().filter(host -> host.process != null).filter(filter).toList();
+    }
+
+    /** Returns the statuses of the servers in a host's gossip pool, including its own. */
+    private static List<ServerStatus> pool(IdentitySimulation world, SimulatedHost host) {
+        var members = requireNonNull(host.process).members;
+        return running(
+                        world,
+                        other ->
+                                members.containsKey(other.name)
+                                        && members.get(other.name).state()
+                                                == MembershipView.State.ALIVE)
+                .stream()
+                .map(SimulatedHost::status)
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
+    private static void checkClient(IdentitySimulation world, SimulatedHost client) {
+        List<ServerStatus> serving =
+                pool(world, client).stream().filter(ServerStatus::isServing).toList();
+        List<ServerStatus> configured =
+                serving.stream()
+                        .filter(each ->
+                                world.joinAddresses(client).contains(each.server().address()))
+                        .toList();
+        Set<String> clusters =
+                configured.stream().map(ServerStatus::clusterId).collect(Collectors.toSet());
+        String used = client.clusterId();
+        boolean isServed = serving.stream().anyMatch(each -> each.clusterId().equals(used));
+        if (clusters.size() == 1) {
+            boolean isReplaced =
+                    world.recoveries.stream()
+                            .anyMatch(recovery -> clusters.contains(recovery.oldClusterId()));
+            world.check(
+                    clusters.contains(used) || isServed && !client.isRepointed || isReplaced,
+                    "a client does not use the cluster at its join addresses");
+        }
+        world.check(
+                isServed
+                        || serving.stream()
+                                .flatMap(each -> each.notes().recoveryFrom(used).stream())
+                                .allMatch(world.excused::contains),
+                "a client does not follow a recovery");
+    }
+
+    private static void checkServer(IdentitySimulation world, SimulatedHost host) {
+        ServerStatus status = requireNonNull(host.status());
+        List<ServerStatus> pool = pool(world, host);
+        List<ServerStatus> leaders = pool.stream().filter(ServerStatus::isLeader).toList();
+        ServerStatus leader =
+                leaders.stream()
+                        .filter(each -> each.clusterId().equals(status.clusterId()))
+                        .findAny()
+                        .orElse(null);
+        switch (status.phase()) {
+            case STARTING, RECOVERING -> world.check(false, "a server never finishes starting");
+            case NODE_ID_CHANGED ->
+                    world.check(leader == null, "a clone does not join its cluster");
+            case SUSPENDED ->
+                    world.check(leader == null, "a server stays suspended despite a leader");
+            case EMPTY ->
+                    world.check(
+                            leaders.size() != 1
+                                    || status.vote().isCast()
+                                    || pool.stream()
+                                            .anyMatch(each ->
+                                                    each.isServing()
+                                                            && !each.clusterId()
+                                                                    .equals(
+                                                                            leaders.getFirst()
+                                                                                    .clusterId())),
+                            "an empty server does not join the only cluster");
+            case ACTIVE -> {
+                world.check(
+                        leader == null || leader.raft().voters().contains(status.raftId()),
+                        "a server does not become a voter");
+                checkQuorum(world, host, pool, leader != null);
+                world.check(
+                        !status.provisional()
+                                || leaders.stream()
+                                        .filter(each -> !each.provisional())
+                                        .flatMap(each -> each.notes().servers().stream())
+                                        .noneMatch(former ->
+                                                former.name().equals(host.name)
+                                                        && former.address().equals(host.address)),
+                        "a reinstalled server does not join its former cluster");
+            }
+        }
+    }
+
+    private static void checkQuorum(
+            IdentitySimulation world,
+            SimulatedHost host,
+            List<ServerStatus> pool,
+            boolean hasLeader) {
+        SimulatedRaft.Entry committed = world.raft.committed.get(host.disk.clusterId);
+        if (committed == null || committed != host.disk.last) {
+            return;
+        }
+        List<String> voters = committed.voters();
+        long active =
+                pool.stream()
+                        .filter(each -> each.isServing() && voters.contains(each.raftId()))
+                        .count();
+        world.check(hasLeader || active <= voters.size() / 2, "a quorum does not elect a leader");
+        world.check(
+                !host.isLeader()
+                        || voters.size() <= 3
+                        || world.responsive(host, voters).size() == voters.size(),
+                "a dead voter is not removed");
+    }
+}
