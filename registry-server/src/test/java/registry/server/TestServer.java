@@ -63,7 +63,7 @@ public final class TestServer implements AutoCloseable {
         }
 
         @Override
-        public ProbeResult probe(Node node) {
+        public ProbeResult probe(Node node, String tokenDigest) {
             ProbeResult result = probeResults.getOrDefault(node.node(), ProbeResult.NOT_FOUND);
             probeCounts.merge(node.node(), 1, Integer::sum);
             return result;

@@ -406,7 +406,7 @@ public final class GossipMembership implements Membership {
      * a node without a member record is assumed to use the same port as this node.
      */
     @Override
-    public ProbeResult probe(Node target) {
+    public ProbeResult probe(Node target, String tokenDigest) {
         int port = table.find(target.node()).map(MemberRecord::port).orElse(config.port());
         InetAddress host;
         try {
@@ -414,7 +414,7 @@ public final class GossipMembership implements Membership {
         } catch (IllegalArgumentException notAnIpAddress) {
             return ProbeResult.NOT_FOUND;
         }
-        IdentityProbe.Identity expected = identityInThisCluster(target.id());
+        IdentityProbe.Identity expected = identityInThisCluster(target.id(), tokenDigest);
         // Another member may have forged the port in the member record. Therefore, first probe the
         // target on the gossip port that this node uses itself.
         if (port != config.port()
@@ -429,16 +429,17 @@ public final class GossipMembership implements Membership {
     }
 
     private ProbeResult respondToProbe(IdentityProbe.Identity expected) {
-        if (!expected.matches(identityInThisCluster(config.nodeId()))) {
+        String tokenDigest = localRecord().peer().facts().getOrDefault(NODE_TOKEN, "");
+        if (!expected.matches(identityInThisCluster(config.nodeId(), tokenDigest))) {
             return ProbeResult.NOT_FOUND;
         }
         return localRecord().state() == State.ALIVE ? ProbeResult.RUNNING : ProbeResult.AGENT_DOWN;
     }
 
-    private IdentityProbe.Identity identityInThisCluster(String nodeId) {
+    private IdentityProbe.Identity identityInThisCluster(String nodeId, String tokenDigest) {
         MemberRecord localRecord = localRecord();
         return new IdentityProbe.Identity(
-                nodeId, localRecord.datacenter(), localRecord.peer().clusterId());
+                nodeId, localRecord.datacenter(), localRecord.peer().clusterId(), tokenDigest);
     }
 
     @Override

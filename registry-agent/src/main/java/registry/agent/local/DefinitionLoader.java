@@ -20,6 +20,7 @@ import registry.agent.config.ServiceDefinition;
 import registry.agent.local.LocalState.Source;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.common.os.HostEnvironment;
 import registry.server.rpc.FieldLimits;
 
 /**
@@ -84,6 +85,11 @@ record DefinitionLoader(
                 }
             }
         }
+        String bootId = HostEnvironment.bootId();
+        boolean hasRebooted = !stored.bootId().isEmpty() && !stored.bootId().equals(bootId);
+        if (!stored.bootId().equals(bootId)) {
+            changes.putBootId(bootId);
+        }
         Set<String> orphanedResults = new HashSet<>(stored.results().keySet());
         for (LocalCheck check : created) {
             orphanedResults.remove(LocalTables.group(check.id()));
@@ -100,6 +106,14 @@ record DefinitionLoader(
                 changes.putResult(check.id(), result);
             }
             restore(check, result);
+            CheckResult fresh = hasRebooted ? check.insteadOfOutdatedResult() : null;
+            if (fresh != null) {
+                result =
+                        new LocalStore.Result(
+                                fresh.status(), fresh.output(), timers.now().toEpochMilli(), 0);
+                changes.putResult(check.id(), result);
+                restore(check, result);
+            }
         }
         if (stored.resultsLost()) {
             changes.clearResultsLost();

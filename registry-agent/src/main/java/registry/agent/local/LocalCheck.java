@@ -6,10 +6,12 @@ import java.time.temporal.ChronoUnit;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
+import registry.agent.check.CheckResult;
 import registry.agent.check.CheckScheduler;
 import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.api.HealthCheck;
+import registry.server.catalog.SerfHealth;
 
 /**
  * A local check and its runtime state. Mutable fields are guarded by the {@link LocalTables} lock.
@@ -144,6 +146,22 @@ final class LocalCheck {
                 && !inCatalog.status().equals(HealthCheck.PASSING)
                 && since != null
                 && since.toEpochMilli() > resultMillis;
+    }
+
+    /**
+     * Returns the result with which the check continues if its restored result is outdated. Returns
+     * null if the result may stay: it is critical, it has been replaced since startup, or the check
+     * is configured to start as passing.
+     */
+    @Nullable CheckResult insteadOfOutdatedResult() {
+        String initial = definition.status().isEmpty() ? HealthCheck.CRITICAL : definition.status();
+        boolean isOutdated =
+                restored
+                        && hasResult
+                        && !definition.type().isEmpty()
+                        && !view.status().equals(HealthCheck.CRITICAL)
+                        && !initial.equals(HealthCheck.PASSING);
+        return isOutdated ? new CheckResult(initial, SerfHealth.OUTDATED_OUTPUT) : null;
     }
 
     /**

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -25,6 +26,7 @@ import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.rpc.ServerClient;
 import registry.rpc.acl.Permission;
+import registry.server.catalog.SerfHealth;
 
 /**
  * The component that runs this node's checks and applies changes to service and check definitions.
@@ -261,8 +263,22 @@ final class LocalChecks implements AutoCloseable {
      * can reach the catalog but not the disk if the disk hangs or the host loses power. Without
      * this step, the restarted agent would load the older result from the disk, and anti-entropy
      * would overwrite the failure with it.
+     *
+     * <p>Also discards the restored results if the node has failed or left since they were stored.
+     * The catalog then shows a critical serfHealth check, an outdated result or no result.
      */
     void restoreFailures(List<HealthCheck> inCatalog) {
+        Set<String> current = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+        if (inCatalog.stream().noneMatch(LocalChecks::isFailedSerfHealth)) {
+            inCatalog.stream()
+                    .filter(check -> !check.output().equals(SerfHealth.OUTDATED_OUTPUT))
+                    .forEach(check -> current.add(check.checkId()));
+        }
+        for (LocalCheck check : localTables.allChecks()) {
+            if (!current.contains(check.id())) {
+                update(check, check::insteadOfOutdatedResult, true);
+            }
+        }
         for (HealthCheck catalogCheck : inCatalog) {
             LocalCheck check = localTables.checkEntry(catalogCheck.checkId());
             if (check != null) {
@@ -440,5 +456,10 @@ final class LocalChecks implements AutoCloseable {
     public void close() {
         closed = true;
         localTables.allChecks().forEach(this::stop);
+    }
+
+    private static boolean isFailedSerfHealth(HealthCheck check) {
+        return check.checkId().equals(HealthCheck.SERF_HEALTH)
+                && check.status().equals(HealthCheck.CRITICAL);
     }
 }

@@ -41,6 +41,7 @@ import registry.server.storage.RowBackups;
  *   <li>{@code c/ID}: a check definition
  *   <li>{@code r/ID}: the last result of a check
  *   <li>{@code w/ID}: a digest of a watch's last handled result, or its handled event IDs
+ *   <li>{@code b}: the ID of the boot in which the check results were stored
  *   <li>{@code l}: a marker that the check results were lost
  * </ul>
  *
@@ -50,6 +51,7 @@ public final class LocalStore implements WatchStore {
     private static final Logger log = LoggerFactory.getLogger(LocalStore.class);
     private static final byte[] NODE_ID = {'n'};
     private static final String RESULTS_LOST = "l";
+    private static final String BOOT_ID = "b";
 
     /**
      * How long a write may be pending before the disk is considered stalled. TTL updates do not
@@ -102,12 +104,14 @@ public final class LocalStore implements WatchStore {
      * @param results the last result of each check, by lowercase check ID
      * @param resultsLost whether the check results were lost because a damaged database was
      *     replaced
+     * @param bootId see {@link Changes#putBootId}; empty if none was stored
      */
     record Stored(
             List<ServiceDefinition> services,
             List<CheckDefinition> checks,
             Map<String, Result> results,
-            boolean resultsLost) {}
+            boolean resultsLost,
+            String bootId) {}
 
     private final NodeStore store;
     private final WriteBehindBuffer buffer = new WriteBehindBuffer(this::write);
@@ -188,7 +192,13 @@ public final class LocalStore implements WatchStore {
                 });
         store.backups().replaceAll(NodeStore.LOCAL, backedUp);
         boolean resultsLost = store.get(NodeStore.LOCAL, utf8(RESULTS_LOST)) != null;
-        return new Stored(services, checks, results, resultsLost);
+        byte[] bootId = store.get(NodeStore.LOCAL, utf8(BOOT_ID));
+        return new Stored(
+                services,
+                checks,
+                results,
+                resultsLost,
+                bootId == null ? "" : new String(bootId, StandardCharsets.UTF_8));
     }
 
     private static <T> void readInto(List<T> list, byte[] value, Class<T> type, String id) {
@@ -286,6 +296,11 @@ public final class LocalStore implements WatchStore {
 
         void deleteResult(String checkId) {
             rows.put(key('r', checkId), null);
+        }
+
+        /** Records the boot of the host in which the check results are stored. */
+        void putBootId(String id) {
+            rows.put(BOOT_ID, utf8(id));
         }
 
         void clearResultsLost() {

@@ -51,7 +51,13 @@ class IdentityProbeTest {
         int port = freePort();
         Keyring keyring = keyring(encrypted);
         try (var n1 = start(node("n1", port).with(keyring))) {
-            n1.publish(new TreeMap<>(Map.of(MembershipView.CLUSTER_ID, "ours")));
+            n1.publish(
+                    new TreeMap<>(
+                            Map.of(
+                                    MembershipView.CLUSTER_ID,
+                                    "ours",
+                                    MembershipView.NODE_TOKEN,
+                                    "mine")));
             await().until(() -> n1.localRecord().peer().clusterId().equals("ours"));
             awaitResult(port, keyring, ProbeResult.RUNNING);
 
@@ -60,6 +66,10 @@ class IdentityProbeTest {
                                     probe(port, new Identity("id-n2", "dc1", "ours"), keyring),
                                     probe(port, new Identity("id-n1", "dc2", "ours"), keyring),
                                     probe(port, new Identity("id-n1", "dc1", "theirs"), keyring),
+                                    probe(
+                                            port,
+                                            new Identity("id-n1", "dc1", "ours", "earlier"),
+                                            keyring),
                                     probe(port, N1, keyring(!encrypted))))
                     .containsOnly(ProbeResult.NOT_FOUND);
             assertThat(n1.members()).hasSize(1);

@@ -589,6 +589,39 @@ class LocalStateTest {
     }
 
     @Test
+    void discardsPassingResultsAfterAReboot() throws Exception {
+        add(service("web", "web", ttl("beat"), Checks.ttl("optimist", TTL, "passing")));
+        state.updateTtl("beat", "passing", "");
+        state.updateTtl("optimist", "passing", "");
+        LocalStore.Changes earlierBoot = local.store.changes();
+        earlierBoot.putBootId("earlier");
+        earlierBoot.submit();
+        servers.down();
+
+        open(NO_DEFINITIONS);
+        assertThat(status("beat")).isEqualTo("critical");
+        assertThat(status("optimist")).isEqualTo("passing");
+
+        open(NO_DEFINITIONS);
+        assertThat(status("beat")).as("after another restart").isEqualTo("critical");
+    }
+
+    @Test
+    void discardsPassingResultsIfTheNodeHasLeftTheCatalog() throws Exception {
+        add(service("web", "web", ttl("beat")));
+        state.updateTtl("beat", "passing", "");
+        local.close();
+        var emptied = new FakeServers();
+
+        local = LocalFixture.open(dir, emptied, timers, NO_DEFINITIONS);
+
+        await().until(() -> emptied.checks("n1").containsKey("beat"));
+        assertThat(emptied.registrations().stream().flatMap(each -> each.checks().stream()))
+                .extracting(HealthCheck::status)
+                .containsOnly("critical");
+    }
+
+    @Test
     void keepsAStoredRecoveryThatIsNewerThanTheFailureInTheCatalog() throws Exception {
         add(service("web", "web", ttl("beat")));
         state.updateTtl(ALLOW_ALL, "beat", "warning", "");

@@ -72,4 +72,13 @@ public final class HostEnvironment {
         }
         return process;
     }
+
+    /** Returns an ID that changes when the host reboots, or an empty string if there is none. */
+    public static String bootId() {
+        try {
+            return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+        } catch (IOException e) {
+            return "";
+        }
+    }
 }

@@ -34,6 +34,9 @@ public interface MembershipView {
      */
     String CLUSTER_ID = "cluster_id";
 
+    /** The metadata key for the digest of the token that identifies a member's data directory. */
+    String NODE_TOKEN = "node_token";
+
     /**
      * The metadata key for the validity period of a member's TLS certificate. A member that uses
      * several certificates reports the one that expires first.
@@ -101,8 +104,10 @@ public interface MembershipView {
     /**
      * Checks directly whether the agent of a catalog node is running, without adding it to gossip.
      * Blocks for a few seconds at most.
+     *
+     * @param tokenDigest the {@link #NODE_TOKEN} that the agent must have, or an empty string
      */
-    default ProbeResult probe(Node node) {
+    default ProbeResult probe(Node node, String tokenDigest) {
         return ProbeResult.NOT_FOUND;
     }
 

@@ -76,8 +76,7 @@ public final class NodeTokenBinder {
                     Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
             log.warn(
                     "agent's node token has only anonymous permissions because the node name is "
-                            + "already bound to another token; if the host was reinstalled, "
-                            + "deregister the node from the catalog: node={}",
+                            + "bound to another token until that token's agent has failed: node={}",
                     announced.node());
         }
     }

@@ -16,6 +16,7 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.acl.ResolvedToken;
+import registry.rpc.membership.MembershipView;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.TokenResolver;
 import registry.server.state.Keys;
@@ -27,7 +28,7 @@ import registry.server.state.State;
  */
 public final class StateTokenResolver implements TokenResolver {
     /** The gossip metadata key under which a member announces the digest of its node token. */
-    public static final String NODE_FACT = "node_token";
+    public static final String NODE_FACT = MembershipView.NODE_TOKEN;
 
     private static final int MAX_CACHE_SIZE = 10_000;
 

@@ -11,8 +11,10 @@ public sealed interface CatalogOp extends Op<Boolean> {
     /**
      * A command that registers a node, and optionally a service and checks.
      *
-     * @param byAgent whether the node's own agent sent the registration. See {@link
-     *     #createsAgentNode}.
+     * @param byAgent whether the node's own agent sent the registration, or the leader on its
+     *     behalf. If such a registration has a node ID and creates the node, a serfHealth check is
+     *     added. That check makes the leader monitor the node even if the node is not a gossip
+     *     member. {@link AgentNodes} has further rules for these registrations.
      */
     record Register(CatalogRegistration registration, boolean byAgent) implements CatalogOp {
         public Register(CatalogRegistration registration) {
@@ -34,11 +36,17 @@ public sealed interface CatalogOp extends Op<Boolean> {
 
         @Override
         public Boolean apply(Tx tx) {
-            new CatalogChanges(tx)
-                    .register(
-                            createsAgentNode(tx)
-                                    ? registration.with(SerfHealth.passing(registration.node()))
-                                    : registration);
+            if (byAgent) {
+                new AgentNodes(tx).removePredecessor(registration);
+            }
+            CatalogRegistration complete =
+                    createsAgentNode(tx)
+                            ? registration.with(SerfHealth.passing(registration.node()))
+                            : registration;
+            if (byAgent) {
+                new AgentNodes(tx).carryOver(complete);
+            }
+            new CatalogChanges(tx).register(complete);
             return true;
         }
     }

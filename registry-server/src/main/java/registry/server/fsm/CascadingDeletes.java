@@ -5,6 +5,7 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogTable;
+import registry.server.catalog.SerfHealth;
 import registry.server.kv.KvWriteExecutor;
 import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionRow;
@@ -15,7 +16,9 @@ import registry.server.state.Tx;
  * The side effects that are applied atomically with a command:
  *
  * <ul>
- *   <li>A check that becomes critical or is removed invalidates the sessions bound to it.
+ *   <li>A check that becomes critical or is removed invalidates the sessions bound to it. A result
+ *       that is only outdated does not, because those sessions have opted out of serfHealth.
+ *   <li>A node that its agent has renamed keeps its sessions.
  *   <li>A removed node invalidates its sessions and loses its token binding.
  *   <li>An invalidated session releases its locks and deletes its prepared queries. If the
  *       session's behavior is {@code delete}, the locked keys are deleted.
@@ -28,10 +31,20 @@ final class CascadingDeletes {
         if (tx.table(SessionTable.SESSIONS).rows().isEmpty() && tx.deletions().isEmpty()) {
             return;
         }
+        for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
+            if (deletion.row() instanceof Node old && !old.id().isEmpty()) {
+                Node renamed = CatalogTable.nodeById(tx, old.id());
+                if (renamed != null
+                        && !renamed.node().equalsIgnoreCase(old.node())
+                        && CatalogTable.hasSerfHealth(tx, renamed.node())) {
+                    SessionTable.moveToNode(tx, old.node(), renamed.node());
+                }
+            }
+        }
         for (Tx.Change<?> placed : List.copyOf(tx.placed())) {
             if (placed.table() == CatalogTable.CHECKS) {
                 HealthCheck check = (HealthCheck) placed.row();
-                if (check.status().equals(HealthCheck.CRITICAL)) {
+                if (check.status().equals(HealthCheck.CRITICAL) && !isOutdated(tx, check)) {
                     SessionTable.invalidateForCheck(tx, check);
                 }
             }
@@ -52,5 +65,15 @@ final class CascadingDeletes {
                 QueryTable.deleteForSession(tx, invalidated.session().id());
             }
         }
+    }
+
+    /**
+     * Returns whether a check is critical only because this command has ended its node's failure.
+     */
+    private static boolean isOutdated(Tx tx, HealthCheck check) {
+        HealthCheck serf = CatalogTable.check(tx, check.node(), HealthCheck.SERF_HEALTH);
+        return check.output().equals(SerfHealth.OUTDATED_OUTPUT)
+                && serf != null
+                && serf.modifyIndex() == tx.index();
     }
 }

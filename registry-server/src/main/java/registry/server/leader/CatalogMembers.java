@@ -16,6 +16,7 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.Peer;
 import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogTable;
+import registry.server.catalog.IndexKeys;
 import registry.server.raft.Consensus;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -35,7 +36,8 @@ import registry.server.state.StateView;
  *       the same name fails or leaves. If ACLs are enabled, a live member with that name also
  *       cannot take over the node.
  *   <li>A member cannot change the address of a node that is bound to an agent's token. The member
- *       is reported as failed until the agent has registered the new address with that token.
+ *       is reported as failed until the agent has registered the new address with that token. This
+ *       does not apply to a new installation, which replaces the node instead.
  * </ol>
  *
  * <p>Rules 1 and 4 report a member as left or failed only after {@link #CONFIRMATION_DELAY}. The
@@ -113,7 +115,8 @@ public final class CatalogMembers implements MembershipView {
                 view.add(withState(member, State.STARTING));
             } else if (node != null
                     && !node.address().equals(member.address())
-                    && AclTables.boundTo(catalog, node.node()) != null) {
+                    && AclTables.boundTo(catalog, node.node()) != null
+                    && !isNewInstallation(catalog, node, member)) {
                 view.add(afterConfirmation(member, State.FAILED, conflicts));
             } else {
                 view.add(member);
@@ -141,6 +144,24 @@ public final class CatalogMembers implements MembershipView {
                         && !withSameId.node().equalsIgnoreCase(member.name());
     }
 
+    /**
+     * Returns whether a member has another data directory than the agent that owns its node. The
+     * node ID can be configured, so the node token is compared too. A node that was imported from
+     * Consul has no owner yet.
+     */
+    static boolean isNewInstallation(StateView catalog, Node node, Peer member) {
+        String bound = AclTables.boundTo(catalog, node.node());
+        boolean hasOtherId =
+                !node.id().isEmpty()
+                        && !member.id().isEmpty()
+                        && !node.id().equals(Keys.fold(member.id()));
+        return hasAgent(catalog, node)
+                && catalog.index(IndexKeys.awaited(node.node())) == 0
+                && (hasOtherId
+                        || bound != null
+                                && !bound.equals(member.facts().getOrDefault(NODE_TOKEN, bound)));
+    }
+
     private static boolean hasAgent(StateView catalog, Node node) {
         return CatalogTable.hasSerfHealth(catalog, node.node())
                 || AclTables.boundTo(catalog, node.node()) != null;
@@ -163,8 +184,7 @@ public final class CatalogMembers implements MembershipView {
             warn(
                     member,
                     "the catalog already has a node with this name at a different address, and "
-                            + "that node is bound to an agent's token. If the host was "
-                            + "reinstalled, deregister the node. If two hosts use the same "
+                            + "the agent has not registered the new address. If two hosts use the same "
                             + "name, give each a unique node_name");
         }
         return withState(member, confirmed);
@@ -193,8 +213,8 @@ public final class CatalogMembers implements MembershipView {
     }
 
     @Override
-    public ProbeResult probe(Node node) {
-        return gossip.probe(node);
+    public ProbeResult probe(Node node, String tokenDigest) {
+        return gossip.probe(node, tokenDigest);
     }
 
     @Override

@@ -5,10 +5,10 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.Node;
 import registry.common.task.Clock;
-import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.ProbeResult;
 import registry.server.state.Keys;
 
@@ -29,7 +29,7 @@ final class NodeProber {
 
     private static final int MAX_CONCURRENT_PROBES = 512;
 
-    private final MembershipView members;
+    private final Function<Node, ProbeResult> sendProbe;
     private final Clock clock;
     private final Semaphore slots = new Semaphore(MAX_CONCURRENT_PROBES);
     private Map<String, Target> previousRound = new HashMap<>();
@@ -54,8 +54,8 @@ final class NodeProber {
         }
     }
 
-    NodeProber(MembershipView members, Clock clock) {
-        this.members = members;
+    NodeProber(Function<Node, ProbeResult> sendProbe, Clock clock) {
+        this.sendProbe = sendProbe;
         this.clock = clock;
     }
 
@@ -126,7 +126,7 @@ final class NodeProber {
     private ProbeResult probe(Node node) {
         slots.acquireUninterruptibly();
         try {
-            return members.probe(node);
+            return sendProbe.apply(node);
         } finally {
             slots.release();
         }

@@ -40,7 +40,7 @@ import registry.server.state.StateStore;
  * a critical serfHealth check. A member that has left is deregistered. Every run compares all
  * members and proposes only the differences.
  *
- * <p>In three cases gossip cannot be relied on, and the leader probes the node directly:
+ * <p>In four cases gossip cannot be relied on, and the leader probes the node directly:
  *
  * <ul>
  *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked
@@ -49,6 +49,7 @@ import registry.server.state.StateStore;
  *       been partitioned and hold an outdated record, so a probe must confirm the record.
  *   <li>Gossip has dropped the member or reports it as left, but the node is bound to an agent's
  *       token. Gossip can be forged, so a probe must fail before the node is deregistered.
+ *   <li>A new installation has the name of a node, which it may replace only if that has failed.
  * </ul>
  *
  * <p>A node's tagged addresses and metadata come from its agent's own registration and are
@@ -142,7 +143,15 @@ public final class SerfHealthReconciler {
         this.self = Keys.fold(self);
         this.reconnectTimeout = reconnectTimeout;
         this.clock = clock;
-        this.prober = new NodeProber(members, clock);
+        this.prober =
+                new NodeProber(
+                        node ->
+                                members.probe(
+                                        node,
+                                        Objects.requireNonNullElse(
+                                                AclTables.boundTo(store.current(), node.node()),
+                                                "")),
+                        clock);
     }
 
     public Duration run(long term) {
@@ -257,6 +266,17 @@ public final class SerfHealthReconciler {
     private void reconcileAlive(MembershipView.Peer member) {
         State state = store.current();
         Node node = CatalogTable.node(state, member.name());
+        if (node != null && CatalogMembers.isNewInstallation(state, node, member)) {
+            if (!hasFailed(state, node)) {
+                return;
+            }
+            rejectForeignId(state, member);
+            log.info(
+                    "member was reinstalled, deregistering its previous node: name={}",
+                    member.name());
+            catalog.remove(new CatalogDeregistration("", node.node(), "", ""));
+            node = null;
+        }
         boolean sameNode =
                 node != null
                         && node.address().equals(member.address())
@@ -272,7 +292,6 @@ public final class SerfHealthReconciler {
             return;
         }
         rejectForeignId(state, member);
-        releaseName(state, node, member);
         log.info("member joined, marking health alive: name={}", member.name());
         registrations.add(
                 new CatalogRegistration(
@@ -302,21 +321,16 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Frees a node name for a gossip member whose ID differs from the ID in the catalog. A passing
-     * serfHealth check reserves the name for the stored ID, so this method removes that check.
-     * Removing the check also invalidates the sessions of the previous agent.
-     *
-     * <p>Names are unique in gossip, so the agent with the stored ID no longer uses this name. An
-     * outdated ID is left behind when a snapshot is restored or a host is reinstalled.
+     * Returns whether the agent of a node is gone, although gossip lists another installation under
+     * its name. If ACLs protect the node, gossip is not trusted: a probe must fail, and a node that
+     * is still passing gets the usual time to restart.
      */
-    private void releaseName(State state, @Nullable Node node, MembershipView.Peer member) {
-        if (node != null
-                && !member.id().isEmpty()
-                && !node.id().equals(Keys.fold(member.id()))
-                && state.index(IndexKeys.awaited(node.node())) == 0
-                && HealthCheck.PASSING.equals(serfHealth(state, node.node()))) {
-            catalog.remove(new CatalogDeregistration("", node.node(), "", HealthCheck.SERF_HEALTH));
+    private boolean hasFailed(State state, Node node) {
+        boolean isCritical = HealthCheck.CRITICAL.equals(serfHealth(state, node.node()));
+        if (AclTables.boundTo(state, node.node()) == null) {
+            return isCritical || prober.isFailing(node);
         }
+        return isCritical ? prober.isFailing(node) : prober.hasTimedOut(node);
     }
 
     /** Proposes the registrations concurrently, so that their log entries share an fsync. */
@@ -327,7 +341,7 @@ public final class SerfHealthReconciler {
                                 CompletableFuture.runAsync(
                                         () ->
                                                 runLoggingRejection(
-                                                        node.node(), () -> catalog.add(node)),
+                                                        node.node(), () -> catalog.addMember(node)),
                                         Thread::startVirtualThread))
                         .toArray(CompletableFuture[]::new);
         registrations.clear();

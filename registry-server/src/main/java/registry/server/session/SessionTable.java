@@ -50,6 +50,28 @@ public final class SessionTable {
                 .forEach(row -> invalidate(tx, row));
     }
 
+    /** Moves the sessions of a node that was renamed. */
+    public static void moveToNode(Tx tx, String oldName, String newName) {
+        for (SessionRow row :
+                List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(oldName)).values())) {
+            Session old = row.session();
+            var moved =
+                    new Session(
+                            old.id(),
+                            old.name(),
+                            newName,
+                            old.lockDelay(),
+                            old.behavior(),
+                            old.ttl(),
+                            old.nodeChecks(),
+                            old.serviceChecks(),
+                            old.createIndex(),
+                            tx.index());
+            tx.put(SESSIONS, new SessionRow(moved, row.graceMillis(), row.deadline()));
+            tx.bumpIndex(SESSIONS.name());
+        }
+    }
+
     /** Invalidates the sessions bound to a check that has become critical or was removed. */
     public static void invalidateForCheck(Tx tx, HealthCheck check) {
         String id = Keys.fold(check.checkId());

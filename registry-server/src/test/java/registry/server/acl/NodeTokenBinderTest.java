@@ -16,6 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
@@ -212,6 +213,33 @@ class NodeTokenBinderTest {
             test.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
             return AclTables.boundTo(state(), "web") == null;
         });
+    }
+
+    @ParameterizedTest
+    @CsvSource({WEB + ", 10.0.0.1", ANOTHER + ", 10.0.0.1", ANOTHER + ", 10.0.0.2"})
+    void newInstallationReplacesNodeOnlyAfterItsAgentHasFailed(String id, String address) {
+        assertThat(writes("first", "web")).isTrue();
+        test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
+        test.members.put(
+                "web",
+                address,
+                0,
+                MembershipView.State.ALIVE,
+                id,
+                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("second")));
+        await().until(() -> {
+            test.nanos.addAndGet(Duration.ofSeconds(10).toNanos());
+            return test.members.probes("web") > 2;
+        });
+        assertDenied("second", "web");
+
+        test.members.respondToProbes("web", MembershipView.ProbeResult.NOT_FOUND);
+        await().until(() -> {
+            test.nanos.addAndGet(Duration.ofSeconds(10).toNanos());
+            return StateTokenResolver.digest("second").equals(AclTables.boundTo(state(), "web"));
+        });
+        assertThat(CatalogTable.check(state(), "web", "disk")).isNull();
+        assertThat(CatalogTable.node(state(), "web").address()).isEqualTo(address);
     }
 
     @Test

@@ -233,7 +233,8 @@ class SerfHealthReconcilerTest {
 
     /**
      * A stale node ID in the catalog must be replaced with the member's ID. IDs become stale if
-     * hosts are reinstalled and an earlier snapshot is then restored.
+     * hosts are reinstalled and an earlier snapshot is then restored. The members inherit no
+     * services.
      */
     @Test
     void replacesStaleNodeIdWithMemberId() {
@@ -256,7 +257,7 @@ class SerfHealthReconcilerTest {
         await().until(() -> test.text("GET /v1/catalog/node/", "n3").contains(first));
         for (String node : new String[] {"n2", "n3"}) {
             await().until(() -> health(node).contains("\"passing\""));
-            assertThat(test.text("GET /v1/catalog/node/", node)).contains("\"web\"");
+            assertThat(test.text("GET /v1/catalog/node/", node)).doesNotContain("\"web\"");
         }
     }
 }

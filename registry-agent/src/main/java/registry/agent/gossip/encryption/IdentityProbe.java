@@ -31,9 +31,9 @@ import registry.rpc.membership.MembershipView.ProbeResult;
  * probe, the receiver probes the expected node on the sender's behalf and returns the result.
  *
  * <p>If the sender encrypts gossip, it performs the gossip handshake before it sends the request.
- * The request consists of the magic bytes "RGID", the node ID, the datacenter, the cluster ID, and
- * a flag that marks an indirect probe. The response consists of "RGID" and the name of the {@link
- * ProbeResult}.
+ * The request consists of the magic bytes "RGID", the node ID, the datacenter, the cluster ID, the
+ * token digest, and a flag that marks an indirect probe. The response consists of "RGID" and the
+ * name of the {@link ProbeResult}.
  */
 public final class IdentityProbe {
     private static final byte[] MAGIC = "RGID".getBytes(StandardCharsets.US_ASCII);
@@ -46,14 +46,22 @@ public final class IdentityProbe {
      *
      * @param clusterId the cluster ID, or empty if the node does not know its cluster yet. An empty
      *     ID matches any cluster.
+     * @param tokenDigest the digest of the node token. An empty digest matches any token.
      */
-    public record Identity(String nodeId, String datacenter, String clusterId) {
+    public record Identity(String nodeId, String datacenter, String clusterId, String tokenDigest) {
+        public Identity(String nodeId, String datacenter, String clusterId) {
+            this(nodeId, datacenter, clusterId, "");
+        }
+
         public boolean matches(Identity other) {
             return nodeId.equalsIgnoreCase(other.nodeId)
                     && datacenter.equals(other.datacenter)
-                    && (clusterId.isEmpty()
-                            || other.clusterId.isEmpty()
-                            || clusterId.equals(other.clusterId));
+                    && matches(clusterId, other.clusterId)
+                    && matches(tokenDigest, other.tokenDigest);
+        }
+
+        private static boolean matches(String one, String other) {
+            return one.isEmpty() || other.isEmpty() || one.equals(other);
         }
     }
 
@@ -108,6 +116,7 @@ public final class IdentityProbe {
             out.writeUTF(expected.nodeId());
             out.writeUTF(expected.datacenter());
             out.writeUTF(expected.clusterId());
+            out.writeUTF(expected.tokenDigest());
             out.writeBoolean(request.indirect());
             out.flush();
             var in = new DataInputStream(session.in());
@@ -133,7 +142,8 @@ public final class IdentityProbe {
         }
         var in = new DataInputStream(stream);
         return new Request(
-                new Identity(in.readUTF(), in.readUTF(), in.readUTF()), in.readBoolean());
+                new Identity(in.readUTF(), in.readUTF(), in.readUTF(), in.readUTF()),
+                in.readBoolean());
     }
 
     static void respond(Session session, ProbeResult result) throws IOException {

@@ -1,0 +1,94 @@
+package registry.server.catalog;
+
+import java.util.List;
+import registry.api.CatalogDeregistration;
+import registry.api.CatalogRegistration;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.server.state.Deterministic;
+import registry.server.state.Keys;
+import registry.server.state.Tx;
+
+/**
+ * The rules for what an agent's registration inherits from the node's existing entries. They apply
+ * in the same command as the registration, so no reader sees a healthy node with outdated entries.
+ */
+@Deterministic
+record AgentNodes(Tx tx) {
+    /**
+     * Deletes a failed node, with its entries and sessions, if an agent with another node ID takes
+     * over its name. A node that was imported from Consul keeps them for its first agent.
+     */
+    void removePredecessor(CatalogRegistration registration) {
+        Node node = CatalogTable.node(tx, registration.node());
+        if (node != null
+                && !registration.skipNodeUpdate()
+                && !node.id().isEmpty()
+                && !registration.id().isEmpty()
+                && !node.id().equals(Keys.fold(registration.id()))
+                && tx.index(IndexKeys.awaited(node.node())) == 0
+                && hasFailed(node)) {
+            new CatalogChanges(tx).deregister(new CatalogDeregistration("", node.node(), "", ""));
+        }
+    }
+
+    /**
+     * Prepares the entries of the node that has the registration's ID. If the registration ends the
+     * node's failure, the results from before the failure become critical. If it renames the node,
+     * the entries move to the new name.
+     */
+    void carryOver(CatalogRegistration registration) {
+        Node node =
+                registration.id().isEmpty() ? null : CatalogTable.nodeById(tx, registration.id());
+        if (node == null) {
+            return;
+        }
+        if (hasFailed(node)
+                && registration.checks().stream().anyMatch(AgentNodes::isPassingSerfHealth)) {
+            expireResults(node);
+        }
+        boolean writesNode =
+                !registration.skipNodeUpdate()
+                        || CatalogTable.node(tx, registration.node()) == null;
+        if (writesNode && !Keys.fold(node.node()).equals(Keys.fold(registration.node()))) {
+            rename(node, registration);
+        }
+    }
+
+    private boolean hasFailed(Node node) {
+        HealthCheck serf = CatalogTable.check(tx, node.node(), HealthCheck.SERF_HEALTH);
+        return serf != null && serf.status().equals(HealthCheck.CRITICAL);
+    }
+
+    private static boolean isPassingSerfHealth(HealthCheck check) {
+        return check.checkId().equals(HealthCheck.SERF_HEALTH)
+                && check.status().equals(HealthCheck.PASSING);
+    }
+
+    private void expireResults(Node node) {
+        HealthCheck serf = CatalogTable.check(tx, node.node(), HealthCheck.SERF_HEALTH);
+        for (HealthCheck check : List.copyOf(CatalogTable.checksOn(tx, node.node()))) {
+            if (serf != null
+                    && check.modifyIndex() < serf.modifyIndex()
+                    && !check.status().equals(HealthCheck.CRITICAL)) {
+                new CatalogChanges(tx)
+                        .put(
+                                node.node(),
+                                check.with(c -> {
+                                    c.status = HealthCheck.CRITICAL;
+                                    c.output = SerfHealth.OUTDATED_OUTPUT;
+                                    c.since = null;
+                                }));
+            }
+        }
+    }
+
+    private void rename(Node node, CatalogRegistration registration) {
+        List<Instance> instances = List.copyOf(CatalogTable.instancesOn(tx, node.node()));
+        List<HealthCheck> checks = List.copyOf(CatalogTable.checksOn(tx, node.node()));
+        var changes = new CatalogChanges(tx);
+        changes.putNode(registration);
+        instances.forEach(instance -> changes.put(registration.node(), instance.service()));
+        checks.forEach(check -> changes.put(registration.node(), check));
+    }
+}
