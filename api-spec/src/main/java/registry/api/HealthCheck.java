@@ -43,6 +43,13 @@ public record HealthCheck(
     /** The ID of the node liveness check, which the leader maintains for each gossip member. */
     public static final String SERF_HEALTH = "serfHealth";
 
+    /**
+     * The output of a check whose passing or warning result dates from before its node failed, left
+     * or rebooted.
+     */
+    public static final String OUTDATED_OUTPUT =
+            "The node has failed, left or rebooted since the last result. Waiting for a new result.";
+
     public static final String NODE_MAINTENANCE = "_node_maintenance";
     public static final String SERVICE_MAINTENANCE_PREFIX = "_service_maintenance:";
 

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Compares service discovery responses with the instances that are really alive. This class
  * performs no I/O; {@link DiscoveryWorkload} supplies the responses. An instance is identified by
- * its IP address. The checker enforces three rules:
+ * its IP address. The checker enforces four rules:
  *
  * <ol>
  *   <li><b>Convergence.</b> Each call to {@link #expect} starts a deadline. After the deadline,
@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  *       becomes outdated when any agent returns a higher index. A response with an outdated index
  *       must report its age in {@code X-Consul-LastContact}. The age must be at least the time
  *       since the index became outdated, minus a tolerance.
+ *   <li><b>No revival.</b> After {@link #setDead}, no response may list such an instance.
  * </ol>
  *
  * <p>Times are values of {@link System#nanoTime}. This class is thread-safe.
@@ -94,6 +95,8 @@ final class DiscoveryChecker {
     private long expectedSince;
     private @Nullable String marker;
     private long markerRequiredSince;
+    private List<String> deadInstances = List.of();
+    private long deadSince;
 
     /**
      * Creates a checker with no instances and no expectation.
@@ -119,6 +122,12 @@ final class DiscoveryChecker {
     synchronized void requireMarker(String instance, long now) {
         marker = instance;
         markerRequiredSince = now;
+    }
+
+    /** Sets the instances that are dead and that all agents have already stopped listing. */
+    synchronized void setDead(List<String> instances, long now) {
+        deadInstances = instances;
+        deadSince = now;
     }
 
     /** Sets the responses that are expected from now on, and restarts the convergence deadline. */
@@ -156,7 +165,7 @@ final class DiscoveryChecker {
     }
 
     /**
-     * Checks a successful response against the three rules in the class comment, and records any
+     * Checks a successful response against the four rules in the class comment, and records any
      * violation.
      */
     synchronized void onResponse(Source source, long sent, long received, Response response) {
@@ -165,6 +174,12 @@ final class DiscoveryChecker {
             if (indexSeenAt.ceilingKey(response.index()) == null) {
                 indexSeenAt.put(response.index(), received);
             }
+        }
+        if (sent - deadSince >= 0
+                && deadInstances.stream().anyMatch(response.passing()::contains)) {
+            violations.putIfAbsent(
+                    List.of("revival", source),
+                    "%s lists the dead instance %s again".formatted(source, deadInstances));
         }
         if (!isExpected(source, sent)) {
             return;

@@ -110,6 +110,11 @@ final class DiscoveryWorkload extends Workload {
         }
     }
 
+    /** Forbids all responses to list the instances of these nodes, until the next call. */
+    void setDead(List<Node> nodes) {
+        checker.setDead(nodes.stream().map(Node::address).toList(), System.nanoTime());
+    }
+
     /**
      * Registers a new marker instance through the given server. Responses do not have to list the
      * instance until {@link #requireMarker} is called.

@@ -34,6 +34,8 @@ enum Fault {
     CRASH_LOOP(Effect.DISCONNECTED),
     /** All hosts lose power, and one stays off. */
     POWER_CUT_ONE_STAYS_OFF(Effect.DISCONNECTED),
+    /** A host loses power until it is marked as failed. It then returns without its application. */
+    RETURN_WITHOUT_APPLICATION(Effect.CONNECTED),
     /** Two servers are killed, and later the third is restarted. */
     RESTART_WITHOUT_QUORUM(Effect.NO_QUORUM),
     /** A node dies, and an agent of a second cluster starts at its address. */
@@ -90,6 +92,7 @@ enum Fault {
                     HUNG_LEADER_DISK,
                     CRASH_LOOP,
                     POWER_CUT_ONE_STAYS_OFF,
+                    RETURN_WITHOUT_APPLICATION,
                     RESTART_WITHOUT_QUORUM,
                     REUSED_ADDRESS,
                     STRAY_SERVER,

@@ -219,6 +219,7 @@ final class Nemesis {
                     POWER_CUT_OF_ONE,
                     CRASH_LOOP,
                     POWER_CUT_ONE_STAYS_OFF,
+                    RETURN_WITHOUT_APPLICATION,
                     REUSED_ADDRESS ->
                     List.of(randomNode(cluster.nodes()));
             case FULL_DISK, DELAY -> List.of(randomNode(cluster.servers()));
@@ -297,6 +298,17 @@ final class Nemesis {
                     cluster.heal();
                     restart.remove();
                 };
+            }
+            case RETURN_WITHOUT_APPLICATION -> {
+                cluster.cutPower(victims);
+                discovery.stopInstance(victims.getFirst());
+                discovery.expect("the power cut of " + victims, victims, List.of());
+                discovery.awaitConvergence();
+                discovery.expectNothing();
+                discovery.setDead(victims);
+                victims.forEach(Node::spawn);
+                awaitResponding(victims);
+                yield () -> discovery.setDead(List.of());
             }
             case RESTART_WITHOUT_QUORUM ->
                     restartWithoutQuorum(victims.getFirst(), victims.subList(1, victims.size()));

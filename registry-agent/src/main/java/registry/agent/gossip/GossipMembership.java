@@ -475,6 +475,7 @@ public final class GossipMembership implements Membership {
         List<Seed> reachable = dialer.dialAll(addresses);
         reachable.forEach(joinTargets::expectResponse);
         protocol.accept(new ProtocolEvent.Join(reachable));
+        seeds.tryWrite();
         // Like Consul, wait until the joined nodes are in the member list.
         var finished = new CompletableFuture<Void>();
         Runnable check =

@@ -11,7 +11,6 @@ import registry.agent.check.CheckScheduler;
 import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.api.HealthCheck;
-import registry.server.catalog.SerfHealth;
 
 /**
  * A local check and its runtime state. Mutable fields are guarded by the {@link LocalTables} lock.
@@ -161,7 +160,7 @@ final class LocalCheck {
                         && !definition.type().isEmpty()
                         && !view.status().equals(HealthCheck.CRITICAL)
                         && !initial.equals(HealthCheck.PASSING);
-        return isOutdated ? new CheckResult(initial, SerfHealth.OUTDATED_OUTPUT) : null;
+        return isOutdated ? new CheckResult(initial, HealthCheck.OUTDATED_OUTPUT) : null;
     }
 
     /**

@@ -26,7 +26,6 @@ import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.rpc.ServerClient;
 import registry.rpc.acl.Permission;
-import registry.server.catalog.SerfHealth;
 
 /**
  * The component that runs this node's checks and applies changes to service and check definitions.
@@ -271,7 +270,7 @@ final class LocalChecks implements AutoCloseable {
         Set<String> current = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
         if (inCatalog.stream().noneMatch(LocalChecks::isFailedSerfHealth)) {
             inCatalog.stream()
-                    .filter(check -> !check.output().equals(SerfHealth.OUTDATED_OUTPUT))
+                    .filter(check -> !check.output().equals(HealthCheck.OUTDATED_OUTPUT))
                     .forEach(check -> current.add(check.checkId()));
         }
         for (LocalCheck check : localTables.allChecks()) {

@@ -83,7 +83,9 @@ class JoinRulesTest {
         Path memory = directory.resolve("members.json");
         Files.write(
                 memory,
-                Json.write(new RetryJoin.MemberFile(1, Map.of("127.0.0.1:" + reused, "id-n2"))));
+                Json.write(
+                        new RetryJoin.MemberFile(
+                                1, Map.of("127.0.0.1:" + reused, "id-n2"), List.of(), List.of())));
         try (var unrelated = start(node("n3", reused));
                 var n1 = start(node("n1", freePort()).withMemberFile(memory))) {
             await().during(SEVERAL_RECONNECTS)

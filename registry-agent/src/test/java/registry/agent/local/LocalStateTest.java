@@ -591,8 +591,8 @@ class LocalStateTest {
     @Test
     void discardsPassingResultsAfterAReboot() throws Exception {
         add(service("web", "web", ttl("beat"), Checks.ttl("optimist", TTL, "passing")));
-        state.updateTtl("beat", "passing", "");
-        state.updateTtl("optimist", "passing", "");
+        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
+        state.updateTtl(ALLOW_ALL, "optimist", "passing", "");
         LocalStore.Changes earlierBoot = local.store.changes();
         earlierBoot.putBootId("earlier");
         earlierBoot.submit();
@@ -609,7 +609,7 @@ class LocalStateTest {
     @Test
     void discardsPassingResultsIfTheNodeHasLeftTheCatalog() throws Exception {
         add(service("web", "web", ttl("beat")));
-        state.updateTtl("beat", "passing", "");
+        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
         local.close();
         var emptied = new FakeServers();
 

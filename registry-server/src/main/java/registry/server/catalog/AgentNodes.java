@@ -76,7 +76,7 @@ record AgentNodes(Tx tx) {
                                 node.node(),
                                 check.with(c -> {
                                     c.status = HealthCheck.CRITICAL;
-                                    c.output = SerfHealth.OUTDATED_OUTPUT;
+                                    c.output = HealthCheck.OUTDATED_OUTPUT;
                                     c.since = null;
                                 }));
             }

@@ -9,13 +9,6 @@ import registry.server.state.Deterministic;
  */
 @Deterministic
 public final class SerfHealth {
-    /**
-     * The output of a check whose passing or warning result dates from before its node failed, left
-     * or rebooted.
-     */
-    public static final String OUTDATED_OUTPUT =
-            "The node has failed, left or rebooted since the last result. Waiting for a new result.";
-
     private SerfHealth() {}
 
     public static HealthCheck passing(String node) {

@@ -5,7 +5,6 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogTable;
-import registry.server.catalog.SerfHealth;
 import registry.server.kv.KvWriteExecutor;
 import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionRow;
@@ -72,7 +71,7 @@ final class CascadingDeletes {
      */
     private static boolean isOutdated(Tx tx, HealthCheck check) {
         HealthCheck serf = CatalogTable.check(tx, check.node(), HealthCheck.SERF_HEALTH);
-        return check.output().equals(SerfHealth.OUTDATED_OUTPUT)
+        return check.output().equals(HealthCheck.OUTDATED_OUTPUT)
                 && serf != null
                 && serf.modifyIndex() == tx.index();
     }

@@ -48,7 +48,7 @@ class NodeOwnershipTest {
         for (long seed = first; seed < first + 300; seed++) {
             var random = new Random(seed * 0x9E3779B97F4A7C15L);
             List<String> trace = new ArrayList<>();
-            state = State.EMPTY;
+            state = State.empty();
             name = "host";
             install(random);
             markAlive();

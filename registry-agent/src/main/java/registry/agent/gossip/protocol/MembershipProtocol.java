@@ -4,7 +4,6 @@ import java.net.InetSocketAddress;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
@@ -90,7 +89,10 @@ public class MembershipProtocol {
     /** The last member that was reported to use this node's name or ID, or null if none was. */
     private @Nullable MemberRecord conflictingMember;
 
-    private volatile @Nullable MemberRecord olderNameHolder;
+    /**
+     * The most recently seen process that uses this node's name or ID and has been running longer.
+     */
+    private @Nullable MemberRecord olderNameHolder;
 
     /**
      * Whether this node is waiting for a server to acknowledge its startup announcement. The node
@@ -263,14 +265,6 @@ public class MembershipProtocol {
 
     long time() {
         return clock.toMonotonic(clock.now());
-    }
-
-    /**
-     * Returns the most recently seen process that uses this node's name or ID and has been running
-     * longer. Any thread may call this method.
-     */
-    public Optional<MemberRecord> olderNameHolder() {
-        return Optional.ofNullable(olderNameHolder);
     }
 
     // Joining and leaving

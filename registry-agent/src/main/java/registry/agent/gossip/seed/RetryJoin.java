@@ -36,7 +36,8 @@ import registry.common.os.DurableFiles;
  *
  * <p>The member file stores the last known members and the incarnation number with which the agent
  * last started. After a restart, the agent uses a higher number, even if the clock has moved
- * backward.
+ * backward. The file also stores the addresses of {@code join} requests, which apply until the
+ * agent leaves or its configured join addresses change.
  *
  * <p>This class is thread-safe. A slow DNS lookup or disk write does not block the other methods.
  */
@@ -45,6 +46,7 @@ public final class RetryJoin {
 
     private final Resolver resolver;
     private final int port;
+    private final List<String> configured;
 
     @GuardedBy("this")
     private final Set<String> names;
@@ -66,8 +68,19 @@ public final class RetryJoin {
         InetAddress[] resolve(String host) throws UnknownHostException;
     }
 
-    /** The JSON content of the member file. */
-    public record MemberFile(long incarnation, Map<String, String> members) {}
+    /**
+     * The JSON content of the member file.
+     *
+     * @param configured the configured join addresses
+     * @param joined the further addresses from {@code join} requests
+     */
+    public record MemberFile(
+            long incarnation,
+            Map<String, String> members,
+            List<String> configured,
+            List<String> joined) {
+        static final MemberFile NONE = new MemberFile(0, Map.of(), List.of(), List.of());
+    }
 
     /**
      * Loads the member file and chooses the incarnation of this process.
@@ -86,11 +99,16 @@ public final class RetryJoin {
             @Nullable Path file,
             Predicate<InetSocketAddress> isSelf) {
         this.resolver = resolver;
-        this.names = new LinkedHashSet<>(names);
+        this.configured = List.copyOf(names);
         this.port = port;
         this.file = file;
         this.isSelf = isSelf;
         MemberFile saved = read(file);
+        var all = new LinkedHashSet<>(names);
+        if (all.equals(Set.copyOf(saved.configured()))) {
+            all.addAll(saved.joined());
+        }
+        this.names = all;
         remembered = toSeeds(saved.members());
         incarnation = Math.max(System.currentTimeMillis(), saved.incarnation() + 1);
     }
@@ -118,7 +136,7 @@ public final class RetryJoin {
 
     private static MemberFile read(@Nullable Path file) {
         if (file == null || !Files.exists(file)) {
-            return new MemberFile(0, Map.of());
+            return MemberFile.NONE;
         }
         try {
             return Json.read(Files.readAllBytes(file), MemberFile.class);
@@ -127,7 +145,7 @@ public final class RetryJoin {
                     "failed to read last known members: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));
-            return new MemberFile(0, Map.of());
+            return MemberFile.NONE;
         }
     }
 
@@ -237,8 +255,15 @@ public final class RetryJoin {
         synchronized (fileLock) {
             Map<String, String> members = new TreeMap<>();
             remembered.forEach(seed -> members.put(seed.addressText(), seed.nodeId()));
-            DurableFiles.replace(file, Json.write(new MemberFile(incarnation, members)));
+            DurableFiles.replace(
+                    file, Json.write(new MemberFile(incarnation, members, configured, joined())));
         }
+    }
+
+    private synchronized List<String> joined() {
+        return isForgotten
+                ? List.of()
+                : names.stream().filter(name -> !configured.contains(name)).toList();
     }
 
     /** Like {@link #write}, but logs a failure instead of throwing it. */

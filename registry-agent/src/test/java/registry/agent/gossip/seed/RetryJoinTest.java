@@ -97,6 +97,20 @@ class RetryJoinTest {
     }
 
     @Test
+    void keepsJoinedAddressUntilTheConfigurationChangesOrTheAgentLeaves() throws Exception {
+        RetryJoin first = seeds("configured");
+        first.add("joined");
+        first.write();
+        assertThat(seeds("other").names()).containsExactly("other");
+
+        RetryJoin second = seeds("configured");
+        assertThat(second.names()).containsExactly("configured", "joined");
+        second.forget();
+        second.write();
+        assertThat(seeds("configured").names()).containsExactly("configured");
+    }
+
+    @Test
     void restoresMembersAndIncreasesIncarnationAfterRestart() throws Exception {
         names.put("10.0.0.2", List.of("10.0.0.2"));
         RetryJoin first = seeds();
