@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.HealthCheck;
 
 /**
  * Tests that a node with a damaged database recovers all of its state from the rest of the cluster.
@@ -191,7 +192,8 @@ final class DamagedDatabaseIT {
 
     /**
      * A client that continuously writes keys through an undamaged server. After each write, it also
-     * verifies that this server still reports the damaged node's check as passing.
+     * verifies that this server still reports the damaged node's check as passing. If the recovery
+     * is so slow that the node fails, the result is briefly reported as outdated instead.
      */
     private static final class BackgroundClient implements AutoCloseable {
         private final Node node;
@@ -214,7 +216,9 @@ final class DamagedDatabaseIT {
                         acknowledged.set(next);
                     }
                     var checks = node.client().get("/v1/health/checks/kept", REQUEST_TIMEOUT);
-                    if (checks.isOk() && !checks.text().contains("\"Status\":\"passing\"")) {
+                    if (checks.isOk()
+                            && !checks.text().contains("\"Status\":\"passing\"")
+                            && !checks.text().contains(HealthCheck.OUTDATED_OUTPUT)) {
                         unexpectedResponses.add(checks.text());
                     }
                 } catch (IOException noLeader) {

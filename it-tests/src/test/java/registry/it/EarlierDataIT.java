@@ -145,16 +145,17 @@ final class EarlierDataIT {
     void clientAgentKeepsItsServicesAndChecks() throws Exception {
         Path data = unpack("0.9.0", "client");
         int[] ports = Ports.free(5);
-        try (AgentProcess server = AgentProcess.agent().ports(ports).start();
-                AgentProcess client =
-                        AgentProcess.agent()
-                                .with("node_name", "old-client")
-                                .with("node_id", "22222222-2222-2222-2222-222222222222")
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                                .dataDir(data)
-                                .start()) {
+        try (AgentProcess client =
+                AgentProcess.agent()
+                        .with("node_name", "old-client")
+                        .with("node_id", "22222222-2222-2222-2222-222222222222")
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .dataDir(data)
+                        .prepare()) {
+            client.spawn();
+            await().atMost(TIMEOUT).until(() -> client.log().contains("agent started"));
             assertPreserved(
                     "services",
                     recordedResponse("0.9.0", "client_services"),
@@ -165,11 +166,14 @@ final class EarlierDataIT {
                     recordedResponse("0.9.0", "client_checks"),
                     currentResponse(client, "agent/checks"),
                     "");
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            currentResponse(server, "health/service/db")
-                                    .toString()
-                                    .contains("moving"));
+            // Start the server last, because the agent discards results that the catalog lacks.
+            try (AgentProcess server = AgentProcess.agent().ports(ports).start()) {
+                await().atMost(TIMEOUT)
+                        .until(() ->
+                                currentResponse(server, "health/service/db")
+                                        .toString()
+                                        .contains("moving"));
+            }
         }
     }
 }

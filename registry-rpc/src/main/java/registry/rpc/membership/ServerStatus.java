@@ -101,7 +101,7 @@ public record ServerStatus(
     }
 
     /**
-     * Describes the server's cluster for an operator who must choose between clusters.
+     * Describes the server's cluster so that an operator can choose between clusters.
      *
      * @param mayName tests whether the reader may see a node's name and address
      */

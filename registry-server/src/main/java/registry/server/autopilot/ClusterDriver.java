@@ -194,7 +194,7 @@ final class ClusterDriver implements AutoCloseable {
         }
         poller.poll(addresses);
         reportOtherClusters(current);
-        return current.mayVote() || !ClusterRules.problem(current).isEmpty()
+        return current.phase() == Phase.ACTIVE || !ClusterRules.problem(current).isEmpty()
                 ? INTERVAL
                 : STARTUP_INTERVAL;
     }

@@ -148,7 +148,7 @@ record ClusterView(
 
     /** Returns whether Raft may vote and campaign. */
     boolean mayVote() {
-        return phase() == Phase.ACTIVE;
+        return discovery.isFinished() && notes.claims().isEmpty();
     }
 
     BootstrapVote vote() {
