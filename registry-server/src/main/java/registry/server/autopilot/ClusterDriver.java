@@ -15,6 +15,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +25,7 @@ import registry.api.AutopilotConfig;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
+import registry.common.os.DiskIo;
 import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
@@ -39,6 +42,7 @@ import registry.server.raft.JraftNode;
 import registry.server.raft.RaftListener;
 import registry.server.raft.RaftStorage;
 import registry.server.raft.StateMachine;
+import registry.server.raft.WriteTimeout;
 
 /**
  * The loop that connects {@link ClusterRules} to the disk, gossip and JRaft. Each round builds a
@@ -52,6 +56,8 @@ final class ClusterDriver implements AutoCloseable {
     private static final Duration STARTUP_INTERVAL = Duration.ofMillis(200);
 
     private static final int MAX_CALLERS = 8;
+    private static final WriteTimeout CONFIRMATION_TIMEOUT =
+            new WriteTimeout(Duration.ofSeconds(30), Clock.SYSTEM);
 
     private final ServerConfig config;
     private final RaftStorage storage;
@@ -85,6 +91,9 @@ final class ClusterDriver implements AutoCloseable {
     private volatile AutopilotConfig autopilot;
     private volatile Map<String, ServerStatus.Heap> heaps = Map.of();
     private volatile boolean closed;
+
+    /** The disk write that makes a provisional cluster permanent, or null until it has started. */
+    private volatile @Nullable CompletableFuture<Void> confirmation;
 
     // Only the loop uses these fields.
     private SortedMap<String, String> published = new TreeMap<>();
@@ -147,20 +156,42 @@ final class ClusterDriver implements AutoCloseable {
         autopilot = next;
     }
 
-    /** Makes a provisional cluster permanent, or throws if it is being abandoned. */
+    /**
+     * Makes a provisional cluster permanent, and waits until that is on disk.
+     *
+     * @throws ApiException if the cluster is being abandoned or the disk is stalled
+     */
     void confirmCluster() {
-        if (storage.isProvisional()) {
-            synchronized (provisionalLock) {
-                if (raft == null) {
-                    throw ApiException.noLeader();
-                }
-                storage.confirm();
+        if (!storage.isProvisional()) {
+            return;
+        }
+        CompletableFuture<Void> written;
+        synchronized (provisionalLock) {
+            if (raft == null) {
+                throw ApiException.noLeader();
             }
+            written =
+                    Objects.requireNonNullElseGet(
+                            confirmation,
+                            () -> CompletableFuture.runAsync(storage::confirm, DiskIo.EXECUTOR));
+            confirmation = written;
+        }
+        try {
+            CONFIRMATION_TIMEOUT.await(written);
+        } catch (ExecutionException e) {
+            throw ApiException.of(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ApiException.noLeader();
         }
     }
 
+    private boolean isProvisional() {
+        return storage.isProvisional() && confirmation == null;
+    }
+
     private boolean looksForFormerCluster() {
-        return storage.isProvisional() || storage.clusterId().isEmpty();
+        return isProvisional() || storage.clusterId().isEmpty();
     }
 
     private void onCaller(String caller) {
@@ -273,7 +304,7 @@ final class ClusterDriver implements AutoCloseable {
                         storage.clusterId(),
                         storage.initialVoters(),
                         storage.hasHistory(),
-                        storage.isProvisional(),
+                        isProvisional(),
                         peersFile.isPending(),
                         notes.isOverridden()),
                 notes.notes(),
@@ -432,7 +463,7 @@ final class ClusterDriver implements AutoCloseable {
     private void rejoin(Action.Rejoin rejoin) throws IOException {
         JraftNode node = raft;
         synchronized (provisionalLock) {
-            if (view().disk().provisional() && !storage.isProvisional()) {
+            if (view().disk().provisional() && !isProvisional()) {
                 return; // A client's write has arrived since the decision.
             }
             raft = null;

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.common.task.Clock;
+import registry.common.os.DiskIo;
 import registry.rpc.membership.ClusterNotes.Server;
 import registry.server.raft.Consensus;
 import registry.server.raft.Consensus.Peer;
@@ -117,19 +117,17 @@ final class VoterManager {
 
     /** Applies changes in the background. Takes over the caller's permit. */
     void startChanges(JraftNode node, List<MemberChange> changes) {
-        Clock.SYSTEM.start(
-                "voter-change",
-                () -> {
-                    try {
-                        changes.forEach(change -> apply(node, change));
-                    } catch (ApiException e) {
-                        log.warn("failed to change Raft configuration: error=\"{}\"", e.text());
-                        return;
-                    } finally {
-                        permit.release();
-                    }
-                    onChanged.run();
-                });
+        DiskIo.EXECUTOR.execute(() -> {
+            try {
+                changes.forEach(change -> apply(node, change));
+            } catch (ApiException e) {
+                log.warn("failed to change Raft configuration: error=\"{}\"", e.text());
+                return;
+            } finally {
+                permit.release();
+            }
+            onChanged.run();
+        });
     }
 
     private void apply(JraftNode node, MemberChange change) {
