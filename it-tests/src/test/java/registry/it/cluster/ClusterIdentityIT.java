@@ -290,12 +290,14 @@ final class ClusterIdentityIT {
                     .until(() ->
                             clusterOf(client).equals("rebuilt")
                                     && !webInstances(newServer).isEmpty());
+            // A new join address moves the client without waiting for the silence timeout.
+            boolean isJoined = rebuild == Rebuild.ADDRESS_GIVEN_TO_JOIN;
             assertThat(Duration.ofNanos(System.nanoTime() - lastResponse))
-                    .isGreaterThan(ADOPTION_DELAY);
+                    .isGreaterThan(isJoined ? Duration.ZERO : ADOPTION_DELAY);
             eventually()
                     .untilAsserted(() ->
                             assertThat(client.agent().log())
-                                    .containsPattern("WARN.*previous cluster is unreachable"));
+                                    .containsPattern("WARN.*switching to another cluster"));
         }
     }
 
@@ -333,7 +335,7 @@ final class ClusterIdentityIT {
 
             setClusterName(stagingClient, "staging");
             assertThat(stagingClient.agent().log())
-                    .doesNotContainPattern("WARN.*previous cluster is unreachable");
+                    .doesNotContainPattern("WARN.*switching to another cluster");
             join(staging, server);
             eventually().untilAsserted(() -> assertReportsTwoClusters(server, "staging"));
             staging.kill();

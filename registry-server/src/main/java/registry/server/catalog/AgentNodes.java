@@ -10,8 +10,8 @@ import registry.server.state.Keys;
 import registry.server.state.Tx;
 
 /**
- * The rules for what an agent's registration inherits from the node's existing entries. They apply
- * in the same command as the registration, so no reader sees a healthy node with outdated entries.
+ * The rules that decide which existing entries an agent's registration inherits. They apply in the
+ * same command as the registration, so no reader sees a healthy node with outdated entries.
  */
 @Deterministic
 record AgentNodes(Tx tx) {

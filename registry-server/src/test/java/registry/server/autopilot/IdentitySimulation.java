@@ -29,8 +29,8 @@ import registry.server.autopilot.SimulatedRaft.Entry;
 
 /**
  * A simulation that runs the real {@link ClusterRules} and {@link ClusterSelector} over models of
- * Raft and gossip, in virtual time. It takes the place of {@link ClusterDriver} and of the agent's
- * {@code ClusterBinding}, and checks the safety properties at every action.
+ * Raft and gossip, in virtual time. It replaces {@link ClusterDriver} and the agent's {@code
+ * ClusterBinding}, and checks the safety properties at every action.
  */
 final class IdentitySimulation {
     /** A bug that the simulation can introduce, to show that its checks detect it. */
