@@ -8,7 +8,6 @@ import java.io.UncheckedIOException;
 import java.security.GeneralSecurityException;
 import java.security.PublicKey;
 import java.text.ParseException;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -35,10 +34,12 @@ final class JwtVerifier {
     record Verified(JsonNode claims, String digest) {}
 
     private final JwtConfig config;
+    private final Clock clock;
     private final List<PublicKey> staticKeys = new ArrayList<>();
     private final @Nullable JwksCache jwks;
 
     JwtVerifier(AuthMethod method, Clock clock) {
+        this.clock = clock;
         config = method.config();
         jwks = config.jwksUrl().isEmpty() ? null : new JwksCache(method, clock);
         for (String pem : config.publicKeys()) {
@@ -84,7 +85,7 @@ final class JwtVerifier {
             throw Denials.of("none of the auth method's keys verifies the JWT's signature");
         }
         JsonNode claims = claims(signed);
-        ClaimsValidator.validate(config, claims, Instant.now());
+        ClaimsValidator.validate(config, claims, clock.now());
         return new Verified(claims, Sha256.hex(signed.getSigningInput(), 32));
     }
 

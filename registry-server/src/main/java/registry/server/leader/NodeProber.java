@@ -118,7 +118,8 @@ final class NodeProber {
         if (target.running == null && isDue) {
             target.lastStart = now;
             target.running =
-                    CompletableFuture.supplyAsync(() -> probe(node), Thread::startVirtualThread);
+                    CompletableFuture.supplyAsync(
+                            () -> probe(node), task -> clock.start("node-probe", task));
         }
         return target;
     }

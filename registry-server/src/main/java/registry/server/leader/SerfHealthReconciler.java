@@ -342,7 +342,7 @@ public final class SerfHealthReconciler {
                                         () ->
                                                 runLoggingRejection(
                                                         node.node(), () -> catalog.addMember(node)),
-                                        Thread::startVirtualThread))
+                                        task -> clock.start("member-registration", task)))
                         .toArray(CompletableFuture[]::new);
         registrations.clear();
         try {
