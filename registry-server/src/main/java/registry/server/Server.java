@@ -1,6 +1,5 @@
 package registry.server;
 
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -315,7 +314,8 @@ public final class Server implements ServerClient, AutoCloseable {
 
     @Override
     public Optional<String> clusterProblem() {
-        return ClusterFindings.withoutState(consensus.statuses(), allowsAnonymous, Instant.now());
+        return ClusterFindings.withoutState(
+                consensus.statuses(), allowsAnonymous, context.clock().now());
     }
 
     @Override

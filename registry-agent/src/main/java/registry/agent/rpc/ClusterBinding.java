@@ -88,7 +88,8 @@ public final class ClusterBinding implements AutoCloseable {
         stored = read(file);
         voters = stored.voters();
         selector =
-                new ClusterSelector(stored.selection(), members.joinAddresses(), System.nanoTime());
+                new ClusterSelector(
+                        stored.selection(), members.joinAddresses(), Clock.SYSTEM.nanos());
         clusterId = selector.clusterId();
         transport = new Transport(this::clusterId, tls, keys);
         monitor = new ServerStatusPoller(transport, datacenter, nodeId, "", loop::wake);

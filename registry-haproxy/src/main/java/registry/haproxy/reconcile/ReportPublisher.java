@@ -8,7 +8,6 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Supplier;
@@ -60,6 +59,7 @@ public final class ReportPublisher implements AutoCloseable {
     private final Path dataDir;
     private final Supplier<List<RegistryClient>> agents;
     private final Supplier<JsonNode> report;
+    private final Clock clock;
     private final Loop loop;
 
     /** The session ID, or empty if there is no session. */
@@ -90,6 +90,7 @@ public final class ReportPublisher implements AutoCloseable {
             Supplier<List<RegistryClient>> agents,
             Supplier<JsonNode> report,
             Clock clock) {
+        this.clock = clock;
         this.loop = new Loop("report-publisher", clock, this::step);
         this.dataDir = dataDir;
         this.agents = agents;
@@ -152,7 +153,7 @@ public final class ReportPublisher implements AutoCloseable {
         if (current.equals(published) && now - publishedAt < REFRESH_INTERVAL_NANOS) {
             return;
         }
-        written = Json.write(current.deepCopy().put("reportedAt", Instant.now().toString()));
+        written = Json.write(current.deepCopy().put("reportedAt", clock.now().toString()));
         String acquire = key() + "?acquire=" + session;
         String acquired = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
         if (!acquired.strip().equals("true")) {

@@ -50,6 +50,7 @@ import registry.server.raft.WriteTimeout;
  */
 final class ClusterDriver implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ClusterDriver.class);
+    private static final Clock CLOCK = Clock.SYSTEM;
     private static final Duration INTERVAL = Duration.ofSeconds(1);
 
     /** The interval while the server is about to join a cluster or to start voting. */
@@ -57,7 +58,7 @@ final class ClusterDriver implements AutoCloseable {
 
     private static final int MAX_CALLERS = 8;
     private static final WriteTimeout CONFIRMATION_TIMEOUT =
-            new WriteTimeout(Duration.ofSeconds(30), Clock.SYSTEM);
+            new WriteTimeout(Duration.ofSeconds(30), CLOCK);
 
     private final ServerConfig config;
     private final RaftStorage storage;
@@ -71,7 +72,7 @@ final class ClusterDriver implements AutoCloseable {
     private final NoteStore notes;
     private final PeersFile peersFile;
     private final ServerStatusPoller poller;
-    private final Loop loop = new Loop("cluster", Clock.SYSTEM, _ -> step());
+    private final Loop loop = new Loop("cluster", CLOCK, _ -> step());
     private final VoterManager voters = new VoterManager(this::view, loop::wake);
     private final HeapMonitor heap = HeapMonitor.ofProcess();
     private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(10));
@@ -97,7 +98,7 @@ final class ClusterDriver implements AutoCloseable {
 
     // Only the loop uses these fields.
     private SortedMap<String, String> published = new TreeMap<>();
-    private long gossipStartNanos = System.nanoTime();
+    private long gossipStartNanos = CLOCK.nanos();
     private boolean isDiscoveryFinished;
     private int heapTenths;
 
@@ -280,13 +281,13 @@ final class ClusterDriver implements AutoCloseable {
     }
 
     private ClusterView observe(boolean canChange) {
-        long now = System.nanoTime();
+        long now = CLOCK.nanos();
         if (members.isJoining()) {
             gossipStartNanos = now;
         }
         JraftNode node = raft;
         return new ClusterView(
-                System.currentTimeMillis(),
+                CLOCK.millis(),
                 new ClusterView.Local(
                         config.datacenter(),
                         new Server(storage.raftId(), config.nodeId(), config.nodeName(), address),
