@@ -4719,7 +4719,7 @@ components:
           examples: [10s]
           description: |-
             Deregisters the service after the check has been critical for this long. The minimum is one minute.
-        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store.}
+        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store. A check can only lower the agent's limit.}
     ServiceCheckDefinition:
       type: object
       description: The definition of a check inside a service registration.
@@ -4767,7 +4767,7 @@ components:
           examples: [10s]
           description: |-
             Deregisters the service after the check has been critical for this long. The minimum is one minute.
-        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store.}
+        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store. A check can only lower the agent's limit.}
     ServiceDefinition:
       type: object
       description: The definition of a service instance.

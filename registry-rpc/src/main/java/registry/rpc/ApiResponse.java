@@ -194,6 +194,12 @@ public record ApiResponse(
         private static final long serialVersionUID = 1L;
     }
 
+    /** Returns a copy without a streaming body if that body is in memory, or else this response. */
+    public ApiResponse inMemory() {
+        byte[] bytes = content == null ? null : content.bytes();
+        return bytes == null ? this : withBody(bytes);
+    }
+
     /** Writes the body. A streaming body is generated during this call. */
     public void writeTo(OutputStream out) throws IOException {
         if (content == null) {

@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryPool;
 
 /**
  * A handoff between the thread that generates a streaming body and an RPC client that fetches it
@@ -27,7 +28,11 @@ public final class ChunkWriter {
 
     private static final long POLL_TIMEOUT_SECONDS = 5;
     private static final long CLIENT_TIMEOUT_SECONDS = 120;
-    private static final int CHUNK_BYTES = 256 << 10;
+    private static final int CHUNK_BYTES = 128 << 10;
+
+    /** The memory of a response that is being sent or received: two chunks and smaller buffers. */
+    private static final int STREAM_BYTES = 2 * CHUNK_BYTES + (64 << 10);
+
     private static final Chunk EMPTY = new Chunk(new byte[0], false);
 
     private final SynchronousQueue<Chunk> chunks = new SynchronousQueue<>();
@@ -45,7 +50,7 @@ public final class ChunkWriter {
             // Hand over an empty chunk first, which blocks until the client starts fetching. This
             // way, a response that is never fetched does not count against the quota.
             add(EMPTY);
-            try (var _ = ClientQuota.RPC_RESPONSES.acquire(client, 1)) {
+            try (var _ = MemoryPool.RPC_STREAMS.reserve(client, streamBytes(content))) {
                 var out = new BufferedOutputStream(new ChunkOutputStream(), CHUNK_BYTES);
                 content.writeTo(out);
                 out.flush();
@@ -62,6 +67,12 @@ public final class ChunkWriter {
         } catch (IOException e) {
             failure = e;
         }
+    }
+
+    /** Returns the memory that is needed while a body is streamed, in bytes. */
+    public static long streamBytes(StreamingBody content) {
+        byte[] whole = content.bytes();
+        return STREAM_BYTES + (whole == null ? 0L : whole.length);
     }
 
     private void add(Chunk next) throws IOException {
@@ -83,7 +94,14 @@ public final class ChunkWriter {
 
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
-            add(new Chunk(Arrays.copyOfRange(bytes, from, from + length), false));
+            int end = from + length;
+            for (int start = from; start < end; start += CHUNK_BYTES) {
+                add(
+                        new Chunk(
+                                Arrays.copyOfRange(
+                                        bytes, start, Math.min(end, start + CHUNK_BYTES)),
+                                false));
+            }
         }
     }
 

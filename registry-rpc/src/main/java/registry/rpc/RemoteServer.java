@@ -16,7 +16,7 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryPool;
 import registry.common.util.ByteArrays;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
@@ -41,10 +41,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
 
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
 
-    /**
-     * The size up to which a request is exempt from the sending client's quota. Such small requests
-     * need no quota, because the per-client connection limit already bounds their total memory.
-     */
+    /** The size up to which a request's own reservation also covers its encoded copy. */
     private static final int MAX_UNCOUNTED_BYTES = 1 << 10;
 
     private static final AtomicLong IDS = new AtomicLong();
@@ -142,7 +139,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         boolean isCounted = body.length > MAX_UNCOUNTED_BYTES && !request.client().isEmpty();
         try (var _ =
                 isCounted
-                        ? ClientQuota.FORWARDED_REQUESTS.acquire(request.client(), body.length)
+                        ? MemoryPool.FORWARDED_REQUESTS.reserve(request.client(), body.length)
                         : null) {
             return send(connection, id, body, request, retryState, leaderWaitMillis);
         }

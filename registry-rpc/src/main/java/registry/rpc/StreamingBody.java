@@ -2,10 +2,16 @@ package registry.rpc;
 
 import java.io.IOException;
 import java.io.OutputStream;
+import org.jspecify.annotations.Nullable;
 
 /** A response body that is generated while it is being sent. */
 @FunctionalInterface
 public interface StreamingBody {
     /** Writes the entire body, blocking whenever {@code out} blocks. Does not close {@code out}. */
     void writeTo(OutputStream out) throws IOException;
+
+    /** Returns the whole body if it happens to be in memory, and otherwise null. */
+    default byte @Nullable [] bytes() {
+        return null;
+    }
 }

@@ -25,7 +25,7 @@ import registry.api.json.Json;
  * @param h2pingUseTls whether an H2PING check uses TLS; true by default
  * @param failuresBeforeWarning the number of consecutive failures before the status becomes
  *     warning; 0 means the same as {@code failuresBeforeCritical}
- * @param outputMaxSize the maximum number of output bytes to keep, or 0 for the agent's default
+ * @param outputMaxSize a lower output limit than the agent's, in bytes, or 0 for the agent's limit
  * @param kindMembers the non-empty JSON fields that are specific to one {@link Check} type
  */
 public record CheckDefinition(

@@ -59,7 +59,7 @@ public final class CheckScheduler {
     /**
      * Creates a scheduler.
      *
-     * @param outputMaxSize the output limit in bytes for checks that do not set one
+     * @param outputMaxSize the output limit in bytes, which a check can only lower
      */
     public CheckScheduler(
             List<CheckKind> kinds, RandomGenerator random, int outputMaxSize, TlsFiles tls) {
@@ -72,7 +72,9 @@ public final class CheckScheduler {
     }
 
     public int outputMaxSize(CheckDefinition definition) {
-        return definition.outputMaxSize() > 0 ? definition.outputMaxSize() : outputMaxSize;
+        return definition.outputMaxSize() > 0
+                ? Math.min(definition.outputMaxSize(), outputMaxSize)
+                : outputMaxSize;
     }
 
     /**

@@ -56,7 +56,7 @@ final class Http2Connection implements AutoCloseable {
     private static final int MAX_FRAME_BYTES = 16 << 10;
 
     /** The size limit that applies separately to each header block and to the response body. */
-    private static final int MAX_CONTENT_BYTES = 256 << 10;
+    private static final int MAX_CONTENT_BYTES = 16 << 10;
 
     /**
      * A complete response. Field names are in lower case.

@@ -145,7 +145,7 @@ public record HttpCheckClient(
         var request = new Http1RequestEncoder("CONNECT", server).add("Host", server);
         request.add("Proxy-Authorization", proxy.authorization());
         socket.getOutputStream().write(request.toBytes());
-        var response = Http1Response.read(new DeadlineInputStream(socket));
+        var response = Http1Response.readBrief(new DeadlineInputStream(socket));
         if (response.code() != 200) {
             throw new IOException("proxy: " + response.status());
         }
@@ -202,7 +202,7 @@ public record HttpCheckClient(
     }
 
     private Response readResponse(InputStream in) throws IOException {
-        var response = Http1Response.read(in);
+        var response = Http1Response.readBrief(in);
         int code = response.code();
         var output = new OutputTail(maxBytes);
         if (!method.equals("HEAD") && code != 204 && code != 304) {

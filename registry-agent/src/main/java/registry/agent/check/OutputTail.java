@@ -1,11 +1,11 @@
 package registry.agent.check;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import registry.common.util.ByteArrays;
 
 /**
  * A bounded buffer that retains the most recent bytes written to it and discards older ones. This
@@ -15,7 +15,7 @@ public final class OutputTail {
     private final int limit;
 
     @GuardedBy("this")
-    private final ByteArrayOutputStream retained = new ByteArrayOutputStream();
+    private byte[] last = ByteArrays.NONE;
 
     @GuardedBy("this")
     private long total;
@@ -43,19 +43,9 @@ public final class OutputTail {
     }
 
     synchronized void write(byte[] bytes, int length) {
-        retained.write(bytes, 0, length);
+        byte[] all = ByteArrays.of(last, Arrays.copyOf(bytes, length));
+        last = Arrays.copyOfRange(all, Math.max(0, all.length - limit), all.length);
         total += length;
-        if (retained.size() > 2L * limit) {
-            byte[] last = last();
-            retained.reset();
-            retained.writeBytes(last);
-        }
-    }
-
-    @GuardedBy("this")
-    private byte[] last() {
-        byte[] all = retained.toByteArray();
-        return Arrays.copyOfRange(all, Math.max(0, all.length - limit), all.length);
     }
 
     synchronized long total() {
@@ -67,7 +57,7 @@ public final class OutputTail {
      * it.
      */
     public synchronized String text() {
-        byte[] last = last();
+
         int start = 0;
         while (total > limit && start < Math.min(3, limit) && (last[start] & 0xC0) == 0x80) {
             start++;

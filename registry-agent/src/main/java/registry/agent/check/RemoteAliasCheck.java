@@ -1,8 +1,12 @@
 package registry.agent.check;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.InterruptedIOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
@@ -19,6 +23,11 @@ import registry.server.health.HealthEndpoint;
 final class RemoteAliasCheck implements Check {
     private static final Duration MAX_WAIT = Duration.ofMinutes(5);
 
+    private static final int MAX_RESPONSE_BYTES = 32 << 20;
+
+    /** Allows one large response at a time, because one change wakes all aliases of a node. */
+    private static final Semaphore LARGE_RESPONSE = new Semaphore(1, true);
+
     private long index;
 
     @Override
@@ -33,23 +42,40 @@ final class RemoteAliasCheck implements Check {
         }
     }
 
+    /** The part of a node's checks that an alias needs. */
+    private record Summary(boolean hasServiceCheck, CheckResult result) {}
+
     private static CheckResult evaluate(Context context, ApiResponse reply)
             throws InterruptedException {
+        String node = context.definition().aliasNode();
         String service = context.definition().aliasService();
-        List<HealthCheck> checks = List.of(Json.read(reply.body(), HealthCheck[].class));
+        Summary summary =
+                read(
+                        reply,
+                        body -> {
+                            List<HealthCheck> checks =
+                                    List.of(Json.read(body, HealthCheck[].class));
+                            // The servers have already removed the checks that the token may not
+                            // read.
+                            return new Summary(
+                                    checks.stream()
+                                            .anyMatch(check ->
+                                                    check.serviceId().equalsIgnoreCase(service)),
+                                    AliasCheck.evaluate(node, service, checks, true, _ -> true));
+                        });
         boolean exists =
-                checks.stream().anyMatch(check -> check.serviceId().equalsIgnoreCase(service))
-                        || !service.isEmpty() && isRegistered(context, service);
-        // The servers have already removed the checks that the token may not read.
-        return AliasCheck.evaluate(
-                context.definition().aliasNode(), service, checks, exists, _ -> true);
+                service.isEmpty()
+                        || summary.hasServiceCheck()
+                        || read(
+                                query(context, CatalogEndpoint.NODE_SERVICES, 0),
+                                body -> isRegistered(body, service));
+        return exists
+                ? summary.result()
+                : AliasCheck.evaluate(node, service, List.of(), false, _ -> true);
     }
 
-    private static boolean isRegistered(Context context, String service)
-            throws InterruptedException {
-        JsonNode services =
-                Json.tree(query(context, CatalogEndpoint.NODE_SERVICES, 0).body()).path("Services");
-        for (JsonNode candidate : services) {
+    private static boolean isRegistered(byte[] nodeServices, String service) {
+        for (JsonNode candidate : Json.tree(nodeServices).path("Services")) {
             if (candidate.path("ID").asText().equalsIgnoreCase(service)) {
                 return true;
             }
@@ -57,11 +83,34 @@ final class RemoteAliasCheck implements Check {
         return false;
     }
 
+    private static <T> T read(ApiResponse reply, Function<byte[], T> parser)
+            throws InterruptedException {
+        if (reply.content() == null) {
+            return parser.apply(reply.body());
+        }
+        LARGE_RESPONSE.acquire();
+        try {
+            ApiResponse whole = reply.buffered(MAX_RESPONSE_BYTES);
+            if (whole.content() != null) {
+                throw ApiException.rejected("the node's data exceeds %d bytes", MAX_RESPONSE_BYTES);
+            }
+            return parser.apply(whole.body());
+        } catch (UncheckedIOException e) {
+            if (e.getCause() instanceof InterruptedIOException) {
+                throw new InterruptedException();
+            }
+            throw ApiException.rejected(String.valueOf(e.getMessage()));
+        } finally {
+            LARGE_RESPONSE.release();
+        }
+    }
+
     private static ApiResponse query(Context context, RpcRoute route, long minIndex)
             throws InterruptedException {
         return context.servers()
                 .call(
                         ServerRequest.of(route, context.definition().aliasNode())
-                                .waiting(minIndex, MAX_WAIT));
+                                .waiting(minIndex, MAX_WAIT)
+                                .streamed(true));
     }
 }

@@ -24,6 +24,7 @@ import registry.api.ServiceEntry;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.api.json.Strings;
+import registry.common.limit.MemoryPool;
 import registry.common.net.IpAddresses;
 import registry.common.util.BoundedCache;
 import registry.rpc.ApiResponse;
@@ -42,10 +43,13 @@ import registry.server.preparedquery.QueryEndpoint;
  */
 final class DnsCatalogCache {
     /**
-     * The cache capacity. The size of an entry is estimated as the size of its key plus the size of
-     * the response that it was parsed from.
+     * The entries of all instances of this class. The size of an entry is estimated as the size of
+     * its key plus the size of the response that it was parsed from.
      */
-    private static final long MAX_CACHED_BYTES = Runtime.getRuntime().maxMemory() / 16;
+    private static final BoundedCache<OwnedKey, Cached> CACHE =
+            new BoundedCache<>(MemoryPool.DNS_CACHE.size());
+
+    private record OwnedKey(Object owner, Key key) {}
 
     private record Key(RpcRoute route, String name, String zone) {}
 
@@ -76,7 +80,7 @@ final class DnsCatalogCache {
     private final boolean isRemote;
     private final AgentCache remoteResponses = new AgentCache();
     private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
-    private final BoundedCache<Key, Cached> cache = new BoundedCache<>(MAX_CACHED_BYTES);
+    private final Object identity = new Object();
 
     /** The service names, keyed by the hex-encoded IP address of an instance. */
     @GuardedBy("this")
@@ -320,7 +324,7 @@ final class DnsCatalogCache {
     @SuppressWarnings("unchecked")
     private <T extends @Nullable Object> T getOrParse(
             Key key, ApiResponse reply, Supplier<T> parse) {
-        Cached cached = cache.get(key);
+        Cached cached = CACHE.get(new OwnedKey(identity, key));
         if (cached != null && cached.index() == reply.index()) {
             return (T) cached.value();
         }
@@ -329,7 +333,10 @@ final class DnsCatalogCache {
         // cache.
         if (value != null && !(value instanceof List<?> list && list.isEmpty())) {
             long keyBytes = Strings.heapBytes(key.name()) + Strings.heapBytes(key.zone());
-            cache.put(key, new Cached(reply.index(), value), keyBytes + reply.body().length);
+            CACHE.put(
+                    new OwnedKey(identity, key),
+                    new Cached(reply.index(), value),
+                    keyBytes + reply.body().length);
         }
         return value;
     }

@@ -25,7 +25,9 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.metrics.Metrics;
 import registry.api.ApiException;
+import registry.common.limit.ClientQuota;
 import registry.common.limit.ConnectionLimiter;
+import registry.common.limit.MemoryPool;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 import registry.rpc.ServerClient;
@@ -38,7 +40,13 @@ import registry.rpc.ServerClient;
  */
 public final class DnsServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(DnsServer.class);
-    static final int MAX_BLOCKED_QUERIES = 1024;
+
+    /** The memory of a connection or a waiting query, without its packet. */
+    private static final int THREAD_BYTES = 6 << 10;
+
+    /** The memory per byte of a query. Parsing turns a few bytes of EDNS options into objects. */
+    private static final int BYTES_PER_PACKET_BYTE = 16;
+
     private static final int MAX_CONNECTIONS = 256;
 
     private static final int IDLE_TIMEOUT_MILLIS = 10_000;
@@ -52,17 +60,8 @@ public final class DnsServer implements AutoCloseable {
     private volatile DnsQueryHandler blockingHandler;
     private volatile DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
-    private final Semaphore catalogQuerySlots = new Semaphore(MAX_BLOCKED_QUERIES);
-
-    /**
-     * The concurrency limit for UDP queries that need a recursor or a reverse lookup of a service
-     * address. These queries have a separate limit, so that an unresponsive recursor cannot block
-     * catalog queries.
-     */
-    private final Semaphore slowQuerySlots = new Semaphore(MAX_BLOCKED_QUERIES);
-
     private final ConnectionLimiter<Socket> connections =
-            new ConnectionLimiter<>(
+            MemoryPool.DNS_CONNECTIONS.newLimiter(
                     Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)),
                     Integer.MAX_VALUE,
                     DnsServer::closeQuietly);
@@ -159,14 +158,16 @@ public final class DnsServer implements AutoCloseable {
         try {
             answer = handler.answer(question.packet(), false, dnsClient);
         } catch (WouldBlockException e) {
-            Semaphore slots =
-                    e == WouldBlockException.SLOW_QUERY ? slowQuerySlots : catalogQuerySlots;
-            if (slots.tryAcquire()) {
+            // A UDP source address can be forged, so the shares are by kind of query instead. An
+            // unresponsive recursor then cannot block catalog queries.
+            ClientQuota.Permit permit =
+                    MemoryPool.DNS_QUERIES.tryReserve(
+                            e == WouldBlockException.SLOW_QUERY ? "slow" : "catalog",
+                            THREAD_BYTES + (long) BYTES_PER_PACKET_BYTE * question.packet().length);
+            if (permit != null) {
                 virtualThreads.execute(() -> {
-                    try {
+                    try (permit) {
                         answer(question, blockingHandler);
-                    } finally {
-                        slots.release();
                     }
                 });
             }
@@ -189,7 +190,7 @@ public final class DnsServer implements AutoCloseable {
             try {
                 Socket socket = serverSocket.accept();
                 openSockets.add(socket);
-                connections.tryAcquire(socket.getInetAddress(), socket);
+                connections.tryAcquire(socket.getInetAddress(), socket, THREAD_BYTES);
                 virtualThreads.execute(() -> serveConnection(socket));
             } catch (IOException e) {
                 if (!closed) {
@@ -210,7 +211,10 @@ public final class DnsServer implements AutoCloseable {
             OutputStream out = socket.getOutputStream();
             var dnsClient = new DnsPeer(socket.getInetAddress(), socket.getLocalAddress());
             while (!closed) {
-                var packet = new byte[in.readUnsignedShort()];
+                int length = in.readUnsignedShort();
+                long queryBytes = (long) BYTES_PER_PACKET_BYTE * length;
+                connections.charge(socket.getInetAddress(), socket, queryBytes);
+                var packet = new byte[length];
                 in.readFully(packet);
                 byte[] answer = answer(packet, dnsClient);
                 if (answer == null) {
@@ -220,7 +224,10 @@ public final class DnsServer implements AutoCloseable {
                 framed[0] = (byte) (answer.length >> 8);
                 framed[1] = (byte) answer.length;
                 System.arraycopy(answer, 0, framed, 2, answer.length);
+                connections.charge(socket.getInetAddress(), socket, 2L * framed.length);
                 out.write(framed);
+                connections.charge(
+                        socket.getInetAddress(), socket, -queryBytes - 2L * framed.length);
             }
         } catch (EOFException e) {
             // The client has closed the connection.

@@ -48,6 +48,9 @@ final class Recursors {
     /** The maximum size of a UDP response without EDNS. */
     private static final int DEFAULT_UDP_BYTES = 512;
 
+    /** The largest UDP response that is requested from a recursor (RFC 6891, section 6.2.5). */
+    private static final int MAX_UDP_BYTES = 4096;
+
     private final List<InetSocketAddress> addresses;
     private final boolean randomOrder;
     private final Duration timeout;
@@ -185,8 +188,19 @@ final class Recursors {
     private byte[] exchangeUdp(
             InetSocketAddress to, Message query, CompletableFuture<?> cancellation)
             throws IOException {
-        byte[] question = query.toWire();
         OPTRecord opt = query.getOPT();
+        if (opt != null && opt.getPayloadSize() > MAX_UDP_BYTES) {
+            query.removeRecord(opt, Section.ADDITIONAL);
+            opt =
+                    new OPTRecord(
+                            MAX_UDP_BYTES,
+                            opt.getExtendedRcode(),
+                            opt.getVersion(),
+                            opt.getFlags(),
+                            opt.getOptions());
+            query.addRecord(opt, Section.ADDITIONAL);
+        }
+        byte[] question = query.toWire();
         int maxBytes = Math.max(DEFAULT_UDP_BYTES, opt == null ? 0 : opt.getPayloadSize());
         try (var socket = new DatagramSocket()) {
             cancellation.thenRun(socket::close);

@@ -10,9 +10,11 @@ import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.Request;
 import registry.agent.config.AgentConfig.Limits;
 import registry.agent.http.RouteMatch.Routed;
+import registry.agent.http.listener.ConnectionMemory;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryPool;
 import registry.rpc.RouteFlag;
 
 /**
@@ -32,11 +34,17 @@ final class BodyReader {
      */
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
-    /**
-     * The size up to which a request body does not count toward the client's quota. It is compared
-     * with the estimated size of the body after decoding.
-     */
+    /** The size after decoding up to which a body needs no reservation before it is read. */
     private static final int SMALL_BODY_BYTES = 4 << 10;
+
+    /** The value of {@link #SMALL_BODY_BYTES} for check updates, whose output has up to 4 KiB. */
+    private static final int SMALL_CHECK_UPDATE_BYTES = 16 << 10;
+
+    /** The copies of a write that exist until it is applied: bytes, strings, JSON and log entry. */
+    private static final int COPIES_PER_BODY = 6;
+
+    /** The copies of a body that is being read: the read buffer and a buffer that doubles. */
+    private static final int COPIES_WHILE_READING = 3;
 
     private static final int TXN_GROWTH_FACTOR = 16;
     private static final int MAX_TXN_GROWTH = 64 << 10;
@@ -122,7 +130,7 @@ final class BodyReader {
      * @throws ApiException if the body is too large or too slow, the token is denied, or the quota
      *     is exhausted. Part of the body may remain unread.
      */
-    byte[] read(Request request, Routed routed) throws IOException {
+    byte[] read(Request request, Routed routed, RequestMemory memory) throws IOException {
         Route route = routed.route();
         long contentLength = contentLength(request);
         boolean expectsContinue = request.getHeaders().contains(HttpHeader.EXPECT);
@@ -139,18 +147,32 @@ final class BodyReader {
                                 : Math.clamp(contentLength, 1, CHUNK_BYTES)];
         long startNanos = System.nanoTime();
         long total = 0;
+        int smallBytes =
+                route.is(RouteFlag.CHECK_UPDATE) ? SMALL_CHECK_UPDATE_BYTES : SMALL_BODY_BYTES;
+        long bufferedBytes = contentLength < 0 ? smallBytes : Math.min(contentLength, CHUNK_BYTES);
+        // Jetty buffers an HTTP/2 body while this thread waits for memory or for the token.
+        long unreadBytes =
+                DisconnectWatch.isHttp2(request)
+                        ? Math.min(
+                                contentLength < 0 ? limit : contentLength,
+                                ConnectionMemory.HTTP2_STREAM_WINDOW_BYTES)
+                        : 0;
+        long chargedBytes = COPIES_WHILE_READING * bufferedBytes + unreadBytes;
+        memory.charge(chargedBytes);
         boolean hasPermit = false;
         while (true) {
             if (!hasPermit
-                    && decodedSize(route, Math.max(total, contentLength)) > SMALL_BODY_BYTES
+                    && decodedSize(route, Math.max(total, contentLength)) > smallBytes
                     && contentLength <= limit) {
                 // Check the token first, so that the client does not upload a large body only to
                 // be denied.
                 dispatcher.authorizeEarly(routed);
-                acquirePermit(
-                        request,
-                        routed.client(),
-                        decodedSize(route, contentLength < 0 ? limit : contentLength));
+                long size = decodedSize(route, contentLength < 0 ? limit : contentLength);
+                ClientQuota.Permit permit =
+                        memory.reserve(
+                                MemoryPool.HTTP_BODIES, routed.client(), COPIES_PER_BODY * size);
+                request.setAttribute(PERMIT_ATTRIBUTE, permit);
+                Request.addCompletionListener(request, failure -> permit.close());
                 hasPermit = true;
             }
             int read = read(in, chunk);
@@ -178,6 +200,7 @@ final class BodyReader {
         if (total > limit) {
             throw tooLarge(route, total);
         }
+        memory.charge((hasPermit ? 0 : total) - chargedBytes);
         return body.toByteArray();
     }
 
@@ -192,14 +215,11 @@ final class BodyReader {
                 : bytes;
     }
 
-    private static void acquirePermit(Request request, Object client, long bytes) {
-        try {
-            ClientQuota.Permit permit = ClientQuota.HTTP_BODIES.acquire(client, bytes);
-            request.setAttribute(PERMIT_ATTRIBUTE, permit);
-            Request.addCompletionListener(request, failure -> permit.close());
-        } catch (InterruptedException e) {
-            throw ClientQuota.exhausted();
-        }
+    /** Returns the memory that a handler needs for a body that has no reservation of its own. */
+    static long unreservedBytes(Request request, Routed routed) {
+        return request.getAttribute(PERMIT_ATTRIBUTE) == null
+                ? COPIES_PER_BODY * decodedSize(routed.route(), routed.request().body().length)
+                : 0;
     }
 
     private static int read(InputStream in, byte[] chunk) throws IOException {

@@ -27,6 +27,8 @@ final class Gzip {
      */
     private volatile List<Zipped> recent = List.of();
 
+    private static final int MAX_RECENT_BYTES = 1 << 20;
+
     private record Zipped(byte[] plain, byte[] zipped) {}
 
     /** Returns whether the client accepts gzip and the response is not already compressed. */
@@ -53,6 +55,9 @@ final class Gzip {
             throw new UncheckedIOException(e);
         }
         byte[] zipped = out.toByteArray();
+        if (plain.length > MAX_RECENT_BYTES) {
+            return zipped;
+        }
         recent =
                 Stream.concat(Stream.of(new Zipped(plain, zipped)), recent.stream())
                         .limit(3)

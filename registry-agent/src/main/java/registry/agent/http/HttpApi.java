@@ -30,6 +30,7 @@ import registry.agent.http.route.AclCache;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
+import registry.common.limit.MemoryPool;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.tls.TlsFiles;
 import registry.rpc.ApiResponse;
@@ -42,7 +43,8 @@ import registry.rpc.ServerClient;
  * <ol>
  *   <li>{@link PerClientConnectionLimiter} enforces the connection limits.
  *   <li>{@link RequestRouter} applies the access rules and finds the route.
- *   <li>{@link Exchange} applies the per-client quotas and moves blocking work to a virtual thread.
+ *   <li>{@link Exchange} reserves the {@link RequestMemory} and moves blocking work to a virtual
+ *       thread.
  *   <li>{@link BodyReader} reads the body.
  *   <li>{@link Dispatcher} checks ACL permissions and calls the route's handler.
  *   <li>{@link ResponseWriter} or {@link JavalinRoutes} compresses and writes the response.
@@ -211,7 +213,11 @@ public final class HttpApi implements AutoCloseable {
         // Jetty closes the connection after most of these errors, so tell the client not to reuse
         // it.
         response.getHeaders().put(HttpHeader.CONNECTION, "close");
-        Content.Sink.write(response, true, HttpStatus.getMessage(status), callback);
+        String message =
+                status == HttpStatus.SERVICE_UNAVAILABLE_503
+                        ? MemoryPool.HTTP_HEADERS.exhausted().text()
+                        : HttpStatus.getMessage(status);
+        Content.Sink.write(response, true, message, callback);
         return true;
     }
 }

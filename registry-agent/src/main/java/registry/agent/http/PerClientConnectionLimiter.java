@@ -7,37 +7,52 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.eclipse.jetty.http.HttpVersion;
 import org.eclipse.jetty.io.Connection;
+import org.eclipse.jetty.io.EndPoint;
 import org.eclipse.jetty.io.ssl.SslConnection;
 import org.eclipse.jetty.server.ConnectionMetaData;
 import org.eclipse.jetty.server.Request;
 import org.jspecify.annotations.Nullable;
+import registry.agent.http.listener.ConnectionMemory;
 import registry.common.limit.ClientKey;
 import registry.common.limit.ConnectionLimiter;
+import registry.common.limit.MemoryPool;
 import registry.rpc.ApiResponse;
 
 /**
  * The limiter that enforces {@code limits.http_max_conns_per_client}. Requests on excess
  * connections get status 429. With HTTP/2, each concurrent request counts as a connection. When the
- * total connection limit is reached, the limiter closes the least recently used connection of the
- * client that has the most connections.
+ * total connection limit is reached or {@link MemoryPool#HTTP_CONNECTIONS} is full, a {@link
+ * ConnectionLimiter} closes connections.
  */
-final class PerClientConnectionLimiter implements Connection.Listener {
+final class PerClientConnectionLimiter implements ConnectionMemory {
     /**
      * The idle timeout of a connection that exceeds the client's limit. The timeout gives the
      * client time to send a request and receive the 429 response.
      */
     private static final long REJECTED_IDLE_TIMEOUT_MILLIS = 2_000;
 
+    /** The memory of an idle connection. */
+    private static final int CONNECTION_BYTES = 4 << 10;
+
+    /** The additional memory of a connection with TLS, including the header tables of HTTP/2. */
+    private static final int TLS_BYTES = 24 << 10;
+
+    /**
+     * An open connection.
+     *
+     * @param client stored here because Jetty no longer reports it after the connection has closed.
+     *     A Unix socket has the wildcard address.
+     * @param waiters the requests that are waiting for memory
+     */
+    private record Open(InetAddress client, Set<RequestCancellation> waiters) {}
+
+    private static final InetAddress UNIX_SOCKET = InetAddress.ofLiteral("0.0.0.0");
+
     private volatile int limit;
     private final ConnectionLimiter<Connection> open;
     private final ConcurrentHashMap<InetAddress, Integer> counts = new ConcurrentHashMap<>();
 
-    /**
-     * The client address of each connection. The address is stored here because Jetty no longer
-     * reports it after the connection has closed.
-     */
-    private final ConcurrentHashMap<Connection, InetAddress> addressByConnection =
-            new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Connection, Open> connections = new ConcurrentHashMap<>();
 
     private final Set<Connection> rejected = ConcurrentHashMap.newKeySet();
 
@@ -50,7 +65,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     PerClientConnectionLimiter(int limit, int maxTotal) {
         this.limit = limit;
         open =
-                new ConnectionLimiter<>(
+                MemoryPool.HTTP_CONNECTIONS.newLimiter(
                         maxTotal,
                         Integer.MAX_VALUE,
                         connection -> connection.getEndPoint().close());
@@ -66,13 +81,14 @@ final class PerClientConnectionLimiter implements Connection.Listener {
         InetAddress client = addressOf(connection.getEndPoint().getRemoteSocketAddress());
         // With TLS, Jetty creates an SslConnection and an HTTP connection for the same socket.
         // Count only the HTTP connection.
-        if (client == null || connection instanceof SslConnection) {
+        if (connection instanceof SslConnection) {
             return;
         }
-        InetAddress network = ClientKey.of(client);
-        addressByConnection.put(connection, network);
-        open.tryAcquire(network, connection);
-        if (counts.merge(network, 1, Integer::sum) > limit && limit > 0) {
+        InetAddress network = client == null ? UNIX_SOCKET : ClientKey.of(client);
+        connections.put(connection, new Open(network, ConcurrentHashMap.newKeySet(1)));
+        boolean usesTls = connection.getEndPoint() instanceof EndPoint.Wrapper;
+        open.tryAcquire(network, connection, CONNECTION_BYTES + (usesTls ? TLS_BYTES : 0));
+        if (counts.merge(network, 1, Integer::sum) > limit && limit > 0 && client != null) {
             rejected.add(connection);
             connection.getEndPoint().setIdleTimeout(REJECTED_IDLE_TIMEOUT_MILLIS);
         }
@@ -80,11 +96,38 @@ final class PerClientConnectionLimiter implements Connection.Listener {
 
     @Override
     public void onClosed(Connection connection) {
-        InetAddress client = addressByConnection.remove(connection);
-        if (client != null) {
-            open.release(client, connection);
+        Open closed = connections.remove(connection);
+        if (closed != null) {
+            open.release(closed.client(), connection);
             rejected.remove(connection);
-            release(client);
+            release(closed.client());
+            closed.waiters().forEach(RequestCancellation::cancel);
+        }
+    }
+
+    @Override
+    public void charge(Connection connection, long bytes) {
+        Open known = connections.get(connection);
+        if (known != null) {
+            open.charge(known.client(), connection, bytes);
+        }
+    }
+
+    /** Arranges for a wait to be canceled when the connection closes, or now if it has closed. */
+    void addWaiter(Connection connection, RequestCancellation wait) {
+        Open known = connections.get(connection);
+        if (known != null) {
+            known.waiters().add(wait);
+        }
+        if (!connections.containsKey(connection)) {
+            wait.cancel();
+        }
+    }
+
+    void removeWaiter(Connection connection, RequestCancellation wait) {
+        Open known = connections.get(connection);
+        if (known != null) {
+            known.waiters().remove(wait);
         }
     }
 
@@ -95,10 +138,11 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     @Nullable ApiResponse checkLimit(Request request) {
         ConnectionMetaData metaData = request.getConnectionMetaData();
         Connection connection = metaData.getConnection();
-        InetAddress client = addressByConnection.get(connection);
-        if (client == null) {
+        Open known = connections.get(connection);
+        if (known == null) {
             return null;
         }
+        InetAddress client = known.client();
         open.touch(client, connection);
         boolean tooMany =
                 metaData.getHttpVersion() == HttpVersion.HTTP_2

@@ -64,24 +64,29 @@ final class RootHandler extends Handler.Abstract {
 
     @Override
     public boolean handle(Request request, Response response, Callback callback) {
+        var memory = new RequestMemory(connections, request);
         ApiResponse rejection = connections.checkLimit(request);
         if (rejection != null) {
             services.writer().send(request, response, callback, rejection);
             return true;
         }
-        dispatch(router.route(request), request, response, callback);
+        dispatch(router.route(request), request, response, callback, memory);
         return true;
     }
 
     private void dispatch(
-            RouteMatch routing, Request request, Response response, Callback callback) {
+            RouteMatch routing,
+            Request request,
+            Response response,
+            Callback callback,
+            RequestMemory memory) {
         switch (routing) {
             case RouteMatch.Deferred(Supplier<RouteMatch> lookup) ->
                     services.execute(
                             request,
                             () -> {
                                 try {
-                                    dispatch(lookup.get(), request, response, callback);
+                                    dispatch(lookup.get(), request, response, callback, memory);
                                 } catch (RuntimeException e) {
                                     Response.writeError(request, response, callback, e);
                                 }
@@ -104,7 +109,7 @@ final class RootHandler extends Handler.Abstract {
                     services.writer().send(request, response, callback, result);
             case Routed routed -> {
                 logAccess(request, routed);
-                new Exchange(services, request, response, callback, routed).start();
+                new Exchange(services, request, response, callback, routed, memory).start();
             }
         }
     }

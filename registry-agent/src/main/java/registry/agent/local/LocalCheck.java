@@ -42,6 +42,9 @@ final class LocalCheck {
 
     boolean removed;
 
+    /** The charge in {@link LocalMemory}, or 0 until it is needed. */
+    long memoryBytes;
+
     /**
      * Whether the check has a result, as opposed to only the initial status from its definition.
      */

@@ -321,6 +321,11 @@ final class LocalChecks implements AutoCloseable {
             return null;
         }
         String output = discardOutput ? "" : result.output();
+        long maxChars =
+                (long) scheduler.outputMaxSize(check.definition) + LocalMemory.OUTPUT_MARGIN_CHARS;
+        if (output.length() > maxChars) {
+            output = truncate(output, (int) maxChars);
+        }
         LocalCheck.Update update = check.updateStatus(result.status(), output, isTtlUpdate, timers);
         if (update != null && update.needsWrite()) {
             LocalStore.Changes changes = store.changes();

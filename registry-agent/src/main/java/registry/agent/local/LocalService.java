@@ -23,6 +23,9 @@ final class LocalService {
 
     @Nullable AgentService hashed;
 
+    /** The charge in {@link LocalMemory}, or 0 until it is needed. */
+    long memoryBytes;
+
     LocalService(ServiceDefinition definition, LocalState.Source source, String datacenter) {
         this.definition = definition;
         this.source = source;

@@ -25,7 +25,7 @@ import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
-import registry.common.os.HeapMonitor;
+import registry.common.limit.MemoryPool;
 import registry.rpc.ServerClient;
 import registry.rpc.acl.Authorizer;
 
@@ -62,6 +62,7 @@ public final class LocalState implements AutoCloseable {
     private final CatalogSync catalogSync;
     private final LocalChecks localChecks;
     private final DefinitionLoader loader;
+    private final LocalMemory memory;
     private final CriticalServiceReaper reaper;
 
     /** The latch that blocks callers until all stored services and checks are loaded. */
@@ -107,6 +108,9 @@ public final class LocalState implements AutoCloseable {
                         catalogSync,
                         timers,
                         random);
+        this.memory =
+                new LocalMemory(
+                        localTables, scheduler, MemoryPool.localStateSize(config.node().server()));
         this.loader =
                 new DefinitionLoader(config.checks(), localTables, store, localChecks, timers);
         this.reaper = new CriticalServiceReaper(localTables, timers, this::deregisterIfDue);
@@ -222,7 +226,8 @@ public final class LocalState implements AutoCloseable {
      * @param replaceExistingChecks whether to remove the service's checks that the definition does
      *     not list
      * @throws ApiException REFUSED if a tagged address is invalid, a script check is not allowed,
-     *     or the heap is nearly full; BAD_REQUEST if a limit is exceeded or a check ID is reserved
+     *     or there is not enough memory; BAD_REQUEST if a limit is exceeded or a check ID is
+     *     reserved
      */
     public void addService(
             Authorizer caller, ServiceDefinition definition, boolean replaceExistingChecks) {
@@ -230,7 +235,7 @@ public final class LocalState implements AutoCloseable {
         Runnable admission =
                 () -> {
                     loader.validate(definition, checks, Source.API);
-                    requireFreeHeap();
+                    memory.admit(definition, checks);
                     if (!replaceExistingChecks) {
                         enforceCheckLimit(definition.id(), checks);
                     }
@@ -258,7 +263,7 @@ public final class LocalState implements AutoCloseable {
      * Adds or replaces a standalone check. Blocks like {@link #addService}.
      *
      * @throws ApiException NOT_FOUND if the check's service does not exist; REFUSED for a script
-     *     check that is not allowed, or if the heap is nearly full; BAD_REQUEST if a limit is
+     *     check that is not allowed, or if there is not enough memory; BAD_REQUEST if a limit is
      *     exceeded or the ID is reserved
      */
     public void addCheck(Authorizer caller, CheckDefinition definition) {
@@ -266,7 +271,7 @@ public final class LocalState implements AutoCloseable {
         Runnable admission =
                 () -> {
                     loader.validate(check, Source.API);
-                    requireFreeHeap();
+                    memory.admit(null, List.of(check));
                     enforceCheckLimit(check.serviceId(), List.of(check));
                 };
         var registrant = new Registrant(new Authority.Caller(caller), Source.API, false, admission);
@@ -277,7 +282,7 @@ public final class LocalState implements AutoCloseable {
 
     /**
      * Enables or disables maintenance mode. Enabling it a second time keeps the original reason.
-     * The limits on the heap and on the number of checks do not apply.
+     * The limit on the number of checks does not apply.
      *
      * @param serviceId the ID of a service, or an empty string for the node
      * @param reason the check's notes, or an empty string for Consul's default message
@@ -286,20 +291,10 @@ public final class LocalState implements AutoCloseable {
     public void setMaintenance(Authorizer caller, String serviceId, boolean enable, String reason) {
         var authority = new Authority.Caller(caller);
         change(
-                () -> MaintenanceMode.set(localTables, authority, serviceId, enable, reason),
+                () ->
+                        MaintenanceMode.set(
+                                localTables, memory, authority, serviceId, enable, reason),
                 changes -> {});
-    }
-
-    /** Rejects a registration if more than seven eighths of the heap are in use. */
-    private static void requireFreeHeap() {
-        HeapMonitor heap = HeapMonitor.ofProcess();
-        if (heap.checkExceeds(heap.max() / 8 * 7)) {
-            throw ApiException.rejected(
-                    "cannot register more services or checks: the agent's heap is "
-                            + "nearly full; deregister unused services or checks, or restart "
-                            + "the agent with %s",
-                    HeapMonitor.setting(2 * heap.max()));
-        }
     }
 
     /** Rejects new checks that would exceed the per-service limit. */

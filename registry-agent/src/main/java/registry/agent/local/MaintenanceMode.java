@@ -23,6 +23,7 @@ final class MaintenanceMode {
     /** Implements {@link LocalState#setMaintenance}. Returns null if nothing has changed. */
     static @Nullable ChangeSet set(
             LocalTables tables,
+            LocalMemory memory,
             Authority authority,
             String serviceId,
             boolean enable,
@@ -44,7 +45,10 @@ final class MaintenanceMode {
                 return null;
             }
             Runnable admission =
-                    () -> FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
+                    () -> {
+                        FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
+                        memory.admitMaintenance(check);
+                    };
             return tables.putCheck(
                     new Registrant(authority, Source.MAINTENANCE, false, admission), check);
         }

@@ -37,6 +37,7 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
+import registry.common.limit.MemoryPool;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -334,7 +335,9 @@ class DnsServerTest {
                 for (int n = 0; n < 300; n++) {
                     client.send(new DatagramPacket(question, question.length, address));
                 }
-                return waiting.get() >= DnsServer.MAX_BLOCKED_QUERIES;
+                try (var room = MemoryPool.DNS_QUERIES.tryReserve("catalog", 8 << 10)) {
+                    return room == null && waiting.get() > 0;
+                }
             });
         }
         // Retry, because the kernel drops the query if the flood still fills the receive buffer.

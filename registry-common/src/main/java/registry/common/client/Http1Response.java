@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -15,14 +16,26 @@ import java.util.TreeMap;
  */
 public final class Http1Response {
     private static final int MAX_HEADER_BYTES = 64 << 10;
+
+    /** The length to which {@link #readBrief} truncates each line. */
+    private static final int MAX_BRIEF_LINE_CHARS = 4 << 10;
+
+    private static final Set<String> BRIEF_HEADERS =
+            Set.of("content-encoding", "content-length", "location", "transfer-encoding");
+
     private static final long UNTIL_CLOSED = Long.MAX_VALUE;
 
     private final InputStream in;
+    private final int maxLineChars;
     private final String status;
     private final Map<String, List<String>> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
 
-    private Http1Response(InputStream in) throws IOException {
+    /** The total length of the lines read so far, including their truncated parts. */
+    private long lineBytes;
+
+    private Http1Response(InputStream in, boolean isBrief) throws IOException {
         this.in = in;
+        maxLineChars = isBrief ? MAX_BRIEF_LINE_CHARS : MAX_HEADER_BYTES;
         String first = readLine(in);
         int space = first.indexOf(' ');
         if (!first.startsWith("HTTP/") || space < 0) {
@@ -32,16 +45,19 @@ public final class Http1Response {
         if (!status.matches("[0-9]{3}.*")) {
             throw new IOException("malformed HTTP status code \"" + status + "\"");
         }
-        int total = 0;
+        long start = lineBytes;
         for (String line = readLine(in); !line.isEmpty(); line = readLine(in)) {
-            total += line.length();
-            if (total > MAX_HEADER_BYTES) {
+            if (lineBytes - start > MAX_HEADER_BYTES) {
                 throw new IOException(
                         "server response headers exceeded " + MAX_HEADER_BYTES + " bytes; aborted");
             }
             int colon = line.indexOf(':');
-            if (colon > 0) {
-                headers.computeIfAbsent(line.substring(0, colon).strip(), name -> new ArrayList<>())
+            String name = line.substring(0, Math.max(0, colon)).strip();
+            if (colon > 0
+                    && (!isBrief
+                            || BRIEF_HEADERS.contains(name.toLowerCase(Locale.ROOT))
+                                    && !headers.containsKey(name))) {
+                headers.computeIfAbsent(name, _ -> new ArrayList<>())
                         .add(line.substring(colon + 1).strip());
             }
         }
@@ -51,9 +67,21 @@ public final class Http1Response {
      * Reads the status line and headers of a response. Informational (1xx) responses are skipped.
      */
     public static Http1Response read(InputStream in) throws IOException {
-        var response = new Http1Response(in);
+        return read(in, false);
+    }
+
+    /**
+     * Reads a response like {@link #read} in little memory. Keeps only the headers that describe
+     * the body or a redirect, and truncates long lines.
+     */
+    public static Http1Response readBrief(InputStream in) throws IOException {
+        return read(in, true);
+    }
+
+    private static Http1Response read(InputStream in, boolean isBrief) throws IOException {
+        var response = new Http1Response(in, isBrief);
         while (response.code() < 200) {
-            response = new Http1Response(in);
+            response = new Http1Response(in, isBrief);
         }
         return response;
     }
@@ -111,14 +139,17 @@ public final class Http1Response {
         }
     }
 
-    private static String readLine(InputStream in) throws IOException {
+    private String readLine(InputStream in) throws IOException {
+        long start = lineBytes;
         var text = new StringBuilder(64);
         for (int b = in.read(); b != '\n'; b = in.read()) {
             if (b < 0) {
                 throw new EOFException("unexpected end of file");
             }
-            text.append((char) b);
-            if (text.length() > MAX_HEADER_BYTES) {
+            if (text.length() < maxLineChars) {
+                text.append((char) b);
+            }
+            if (++lineBytes - start > MAX_HEADER_BYTES) {
                 throw new IOException(
                         "a line of the HTTP response exceeds " + MAX_HEADER_BYTES + " bytes");
             }

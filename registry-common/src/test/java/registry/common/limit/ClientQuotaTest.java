@@ -51,4 +51,15 @@ class ClientQuotaTest {
         assertThat(quota.tryAcquire(InetAddress.ofLiteral("2001:db8::2:0"), 1)).isNull();
         assertThat(quota.tryAcquire(InetAddress.ofLiteral("2001:db8:0:1::"), 1)).isNotNull();
     }
+
+    @Test
+    void chargesTotalInFullForRequestAboveClientLimit() {
+        var bytes = new ClientQuota(100, 25);
+        ClientQuota.Permit large = bytes.tryAcquire(ONE, 60);
+        assertThat(bytes.used()).isEqualTo(60);
+        assertThat(bytes.tryAcquire(ONE, 1)).isNull();
+        assertThat(bytes.tryAcquire(OTHER, 60)).isNull();
+        large.close();
+        assertThat(bytes.used()).isZero();
+    }
 }

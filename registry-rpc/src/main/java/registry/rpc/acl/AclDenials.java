@@ -6,6 +6,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Strings;
+import registry.common.limit.MemoryPool;
 import registry.common.util.BoundedCache;
 
 /**
@@ -26,7 +27,7 @@ public final class AclDenials {
     private static final int MAX_NAME_LENGTH = 512;
 
     private static final BoundedCache<MissingPermission, Occurrences> COUNTS =
-            new BoundedCache<>(8 << 20);
+            new BoundedCache<>(MemoryPool.ACL_DENIALS.size());
 
     private AclDenials() {}
 

@@ -24,6 +24,12 @@ public final class BoundedRegex {
      */
     static final long MAX_SIZE = 2_000;
 
+    /**
+     * The limit for the program size multiplied by the input length. A match at this limit takes a
+     * few tenths of a second.
+     */
+    private static final long MAX_MATCH_STEPS = 20_000_000;
+
     private static final int MAX_DEPTH = 100;
     private static final int FIRST_UNFOLDABLE = 0x1C80;
     private static final int LAST_UNFOLDABLE = 0x1C88;
@@ -84,6 +90,11 @@ public final class BoundedRegex {
                     "case-insensitive matching of U+1C80 to U+1C88 is not supported", regex);
         }
         return Pattern.compile(regex);
+    }
+
+    /** Returns the maximum number of characters that an expression may be matched against. */
+    public static long maxInputLength(Pattern regex) {
+        return MAX_MATCH_STEPS / regex.programSize();
     }
 
     /**

@@ -12,7 +12,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +33,9 @@ public final class Filter {
 
     private static final Duration EVALUATION_TIMEOUT = Duration.ofSeconds(2);
 
+    /** The limit for the character comparisons that one substring search may need. */
+    private static final long MAX_SEARCH_STEPS = 500_000_000;
+
     /** The fields that filters cannot select. */
     private static final List<String> HIDDEN_FIELDS =
             List.of("ContentHash", "CreateIndex", "ModifyIndex");
@@ -53,11 +55,17 @@ public final class Filter {
                 }
             };
 
+    /** The evaluation time that this filter has left, not counting the current row. */
+    private long remainingNanos = EVALUATION_TIMEOUT.toNanos();
+
+    private long rowStartNanos;
+
     private Filter() {}
 
     /**
-     * Compiles a filter. An empty filter matches every record. The returned predicate throws {@link
-     * ApiException} once its evaluations have taken more than two seconds in total.
+     * Compiles a filter. An empty filter matches every record. The returned predicate is not
+     * thread-safe. It throws {@link ApiException} once its evaluations have taken more than two
+     * seconds in total, or if a single comparison would be too expensive.
      *
      * @throws ApiException if the filter is invalid or selects a field that the records do not have
      */
@@ -68,18 +76,19 @@ public final class Filter {
         // A compiled filter can take a thousand times as much memory as its text, and thousands of
         // blocking queries may be waiting. A weak reference lets the garbage collector drop the
         // compiled filter between evaluations.
-        var compiled = new AtomicReference<>(new WeakReference<>(compile(text, type)));
-        return withTimeout(row -> {
+        var filter = new Filter();
+        var compiled = new AtomicReference<>(new WeakReference<>(filter.compile(text, type)));
+        return filter.timed(row -> {
             Predicate<Object> test = compiled.get().get();
             if (test == null) {
-                test = compile(text, type);
+                test = filter.compile(text, type);
                 compiled.set(new WeakReference<>(test));
             }
             return test.test(row);
         });
     }
 
-    private static Predicate<Object> compile(String text, Class<?> type) {
+    private Predicate<Object> compile(String text, Class<?> type) {
         try {
             return test(FilterParser.parse(text), Json.mapper().constructType(type));
         } catch (FilterParser.FilterSyntaxException e) {
@@ -87,26 +96,25 @@ public final class Filter {
         }
     }
 
-    /**
-     * Wraps a predicate so that it fails once its total evaluation time exceeds {@link
-     * #EVALUATION_TIMEOUT}.
-     */
-    private static <T> Predicate<T> withTimeout(Predicate<Object> test) {
-        var elapsedNanos = new AtomicLong();
+    private <T> Predicate<T> timed(Predicate<Object> test) {
         return row -> {
-            long startNanos = System.nanoTime();
+            rowStartNanos = System.nanoTime();
             boolean matches = test.test(row);
-            if (elapsedNanos.addAndGet(System.nanoTime() - startNanos)
-                    > EVALUATION_TIMEOUT.toNanos()) {
-                throw ApiException.badRequest(
-                        "filter evaluation timed out after %d s; simplify the filter",
-                        EVALUATION_TIMEOUT.toSeconds());
-            }
+            checkTimeout();
+            remainingNanos -= System.nanoTime() - rowStartNanos;
             return matches;
         };
     }
 
-    private static Predicate<Object> test(Expression expression, JavaType type)
+    private void checkTimeout() {
+        if (System.nanoTime() - rowStartNanos > remainingNanos) {
+            throw ApiException.badRequest(
+                    "filter evaluation timed out after %d s; simplify the filter",
+                    EVALUATION_TIMEOUT.toSeconds());
+        }
+    }
+
+    private Predicate<Object> test(Expression expression, JavaType type)
             throws FilterParser.FilterSyntaxException {
         return switch (expression) {
             case Or(List<Expression> operands) -> anyReturns(true, operands, type);
@@ -117,8 +125,7 @@ public final class Filter {
     }
 
     /** Returns a predicate that is true if any operand evaluates to {@code result}. */
-    private static Predicate<Object> anyReturns(
-            boolean result, List<Expression> operands, JavaType type)
+    private Predicate<Object> anyReturns(boolean result, List<Expression> operands, JavaType type)
             throws FilterParser.FilterSyntaxException {
         var tests = new ArrayList<Predicate<Object>>();
         for (Expression operand : operands) {
@@ -138,7 +145,7 @@ public final class Filter {
      * Compiles a match on one field of a record. The field's name is the selector element at index
      * {@code depth}.
      */
-    private static Predicate<Object> field(Match match, int depth, JavaType record)
+    private Predicate<Object> field(Match match, int depth, JavaType record)
             throws FilterParser.FilterSyntaxException {
         AnnotatedMember member =
                 depth < match.selector().size()
@@ -148,14 +155,18 @@ public final class Filter {
             throw invalidSelector(match);
         }
         Predicate<@Nullable Object> test = value(match, depth + 1, member.getType());
-        return row -> test.test(member.getValue(row));
+        return row -> {
+            // One row can need millions of comparisons, so the timeout also applies within a row.
+            checkTimeout();
+            return test.test(member.getValue(row));
+        };
     }
 
     /**
      * Compiles a match into a predicate. The predicate tests the value that the first {@code depth}
      * elements of the match's selector refer to.
      */
-    private static Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
+    private Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
             throws FilterParser.FilterSyntaxException {
         boolean negated = match.negated();
         Class<?> raw = type.getRawClass();
@@ -197,7 +208,7 @@ public final class Filter {
      * Otherwise the next element of the selector is a key, and the match applies to that key's
      * value.
      */
-    private static Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
+    private Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
             throws FilterParser.FilterSyntaxException {
         if (depth == match.selector().size()) {
             requireOperator(match, Operator.IN, Operator.IS_EMPTY);
@@ -218,7 +229,7 @@ public final class Filter {
      * to the collection as a whole. Otherwise the selector names a field of the elements, and the
      * match succeeds if that field matches in any element.
      */
-    private static Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
+    private Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
             throws FilterParser.FilterSyntaxException {
         boolean hasStrings = elements.hasRawClass(String.class);
         if (depth == match.selector().size()) {
@@ -244,12 +255,31 @@ public final class Filter {
         boolean negated = match.negated();
         return switch (match.operator()) {
             case EQUAL -> text -> text.equals(value) != negated;
-            case IN -> text -> text.contains(value) != negated;
+            case IN ->
+                    limited(
+                            match,
+                            value.length() + MAX_SEARCH_STEPS / Math.max(1, value.length()),
+                            text -> text.contains(value) != negated);
             case MATCHES -> {
                 Pattern regex = regex(match);
-                yield text -> regex.matcher(text).find() != negated;
+                yield limited(
+                        match,
+                        BoundedRegex.maxInputLength(regex),
+                        text -> regex.matcher(text).find() != negated);
             }
             case IS_EMPTY -> throw wrongOperator(match);
+        };
+    }
+
+    /** Limits the input of a comparison, because the timeout cannot interrupt a comparison. */
+    private static Predicate<String> limited(Match match, long maxLength, Predicate<String> test) {
+        return text -> {
+            if (text.length() > maxLength) {
+                throw ApiException.badRequest(
+                        "filter is too expensive: a value of \"%s\" has %d characters, and this comparison allows at most %d; simplify the filter",
+                        match.selectorText(), text.length(), maxLength);
+            }
+            return test.test(text);
         };
     }
 

@@ -12,13 +12,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.limit.LogRateLimiter;
-import registry.common.os.FileDescriptorLimit;
 import registry.common.util.LruMap;
 import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.GossipKey;
@@ -32,9 +32,6 @@ import registry.rpc.encryption.Keyring;
  */
 final class Connections implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
-
-    /** The maximum number of incoming connections. */
-    static final int MAX_INCOMING = Math.min(4096, FileDescriptorLimit.share(3));
 
     private static final long TICK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -152,6 +149,7 @@ final class Connections implements AutoCloseable {
      * @param role the role of an incoming peer, or null for an outgoing connection
      * @param onClose called once when the connection closes, before the protocol's handler is
      *     notified
+     * @param onResize receives each change in the connection's memory, in bytes
      * @throws SocketTimeoutException if the handshake has timed out
      */
     PeerConnection start(
@@ -159,7 +157,8 @@ final class Connections implements AutoCloseable {
             Protocol protocol,
             PeerStream stream,
             @Nullable Role role,
-            Runnable onClose)
+            Runnable onClose,
+            LongConsumer onResize)
             throws IOException {
         if (handshakes.remove(stream.socket()) == null) {
             throw new SocketTimeoutException("handshake timed out");
@@ -177,6 +176,7 @@ final class Connections implements AutoCloseable {
                             onePerPeer.remove(peer, self[0]);
                             onClose.run();
                         },
+                        onResize,
                         role == null ? OUTGOING_PING_INTERVAL_NANOS : INCOMING_PING_INTERVAL_NANOS);
         self[0] = connection;
         rejectionReasons.remove(stream.socket().getInetAddress());

@@ -1,7 +1,6 @@
 package registry.rpc.transport;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.io.ByteArrayOutputStream;
+import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -22,12 +21,12 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongConsumer;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryPool;
 import registry.common.util.ByteArrays;
 import registry.rpc.encryption.GossipKey;
 
@@ -91,14 +90,14 @@ public final class PeerConnection {
         private final long id;
         private final byte type;
         private final AtomicBoolean responded = new AtomicBoolean();
+        private final AtomicBoolean released = new AtomicBoolean();
         private byte[] body = ByteArrays.NONE;
 
-        /**
-         * The permit for this request's share of the memory quota, or null if it has none. A permit
-         * is needed if this request's body is larger than {@code SMALL_BODY_BYTES}, or if the
-         * connection's other active requests together exceed that size.
-         */
+        /** The reserved memory, or null if the request fits in {@code MAX_UNRESERVED_BYTES}. */
         private ClientQuota.@Nullable Permit permit;
+
+        /** The size with which this request counts toward the connection's limits. */
+        private int size;
 
         private @Nullable ApiException readError;
 
@@ -108,24 +107,56 @@ public final class PeerConnection {
         }
 
         private void read(int length) throws IOException {
-            if (length <= SMALL_BODY_BYTES && activeBytes.get() <= SMALL_BODY_BYTES) {
+            size = length + REQUEST_OVERHEAD_BYTES;
+            if (unreservedBytes.get() + size <= MAX_UNRESERVED_BYTES) {
+                addUnreserved(size);
                 body = readBody(length);
                 return;
             }
             if (length > protocol.handler().maxRequestBytes()) {
-                in.skipNBytes(length);
-                readError = new ApiException(ApiException.Kind.TOO_LARGE, "rpc: request too large");
+                skip(
+                        length,
+                        new ApiException(ApiException.Kind.TOO_LARGE, "rpc: request too large"));
                 return;
             }
             try {
-                permit = requestQuota.acquire(address(), length);
+                permit =
+                        protocol.isServerOnly()
+                                ? MemoryPool.RAFT_REQUESTS.reserve(address(), size)
+                                : MemoryPool.RPC_REQUESTS.reserve(
+                                        address(),
+                                        (long) COPIES_PER_REQUEST * size,
+                                        RESERVE_TIMEOUT_NANOS);
                 permits.add(permit);
                 body = readBody(length);
             } catch (ApiException e) {
-                in.skipNBytes(length);
-                readError = e;
+                skip(length, e);
             } catch (InterruptedException e) {
                 throw new InterruptedIOException();
+            }
+        }
+
+        private void skip(int length, ApiException error) throws IOException {
+            in.skipNBytes(length);
+            size = 0;
+            readError = error;
+        }
+
+        /**
+         * Discards the body and frees its memory before the reply. A handler calls this method when
+         * it has charged a long-running request to another pool.
+         */
+        public void release() {
+            if (!released.compareAndSet(false, true)) {
+                return;
+            }
+            body = ByteArrays.NONE;
+            activeBytes.addAndGet(-size);
+            if (permit == null) {
+                addUnreserved(-size);
+            } else {
+                permits.remove(permit);
+                permit.close();
             }
         }
 
@@ -180,11 +211,7 @@ public final class PeerConnection {
                                 false));
             }
             active.decrementAndGet();
-            activeBytes.addAndGet(-body.length);
-            if (permit != null) {
-                permits.remove(permit);
-                permit.close();
-            }
+            release();
         }
     }
 
@@ -197,9 +224,34 @@ public final class PeerConnection {
     private static final byte REJECTION = 4;
     private static final int LENGTH_BYTES = 4;
     private static final int HEADER_BYTES = 10;
-    private static final int INITIAL_BUFFER_BYTES = 8 << 10;
-    private static final int MAX_RETAINED_BUFFER_BYTES = 128 << 10;
-    private static final int SMALL_BODY_BYTES = 16 << 10;
+
+    /** The size of a connection's read buffer and of its write buffer. */
+    static final int BUFFER_BYTES = 8 << 10;
+
+    /**
+     * The total size of the requests that a connection may have in progress without reserving
+     * memory. Check results and status requests therefore arrive even while the pool is exhausted.
+     */
+    private static final int MAX_UNRESERVED_BYTES = 16 << 10;
+
+    /** The size that is added to each request for its objects and its thread. */
+    private static final int REQUEST_OVERHEAD_BYTES = 512;
+
+    /** The copies of a write that exist until it is applied: bytes, strings, JSON and log entry. */
+    private static final int COPIES_PER_REQUEST = 6;
+
+    /** The wait for memory is short, because it delays all later requests on the connection. */
+    private static final long RESERVE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The granularity in which the unreserved requests are charged to the connection. */
+    private static final int STEP_BYTES = 4 << 10;
+
+    /** The memory of a connection with its buffers, its threads and the first step. */
+    static final int CONNECTION_BYTES = (40 << 10) + COPIES_PER_REQUEST * STEP_BYTES;
+
+    /** The size of the queued replies above which no more requests are read. */
+    private static final int MAX_REPLY_BACKLOG_BYTES = 1 << 20;
+
     private static final int MAX_ACTIVE_REQUESTS = 12_000;
 
     /** The rejection reason that signals overload to the peer. It is part of the wire format. */
@@ -225,7 +277,8 @@ public final class PeerConnection {
     private final @Nullable GossipKey key;
     private final Runnable onClose;
     private final long pingIntervalNanos;
-    private final ClientQuota requestQuota;
+    private final LongConsumer onResize;
+    private final SendQueue queue;
 
     /** The quota permits of the requests that have not been replied to yet. */
     private final Set<ClientQuota.Permit> permits = ConcurrentHashMap.newKeySet();
@@ -234,13 +287,8 @@ public final class PeerConnection {
     private final AtomicLong ids = new AtomicLong();
     private final AtomicInteger active = new AtomicInteger();
     private final AtomicLong activeBytes = new AtomicLong();
+    private final AtomicLong unreservedBytes = new AtomicLong();
     private final AtomicReference<@Nullable Exception> closed = new AtomicReference<>();
-    private final ReentrantLock lock = new ReentrantLock();
-    private final Condition notEmpty = lock.newCondition();
-    private final Condition notFull = lock.newCondition();
-
-    @GuardedBy("lock")
-    private ByteArrayOutputStream queue = new ByteArrayOutputStream(INITIAL_BUFFER_BYTES);
 
     /**
      * The {@link System#nanoTime} at which the last complete frame arrived or the read timeout was
@@ -259,6 +307,7 @@ public final class PeerConnection {
      * @param fromServer whether this is an incoming connection from a peer that was admitted as a
      *     server
      * @param onClose called when the connection closes, before the handler is notified
+     * @param onResize receives each change in the memory that the peer makes this connection hold
      * @param pingIntervalNanos the time without an incoming frame after which a ping is sent. It is
      *     multiplied by {@code IDLE_PING_FACTOR} while the connection is idle.
      */
@@ -268,6 +317,7 @@ public final class PeerConnection {
             PeerStream stream,
             boolean fromServer,
             Runnable onClose,
+            LongConsumer onResize,
             long pingIntervalNanos) {
         this.peer = handshake.from();
         this.cluster = handshake.cluster();
@@ -280,8 +330,8 @@ public final class PeerConnection {
         this.key = stream.key();
         this.onClose = onClose;
         this.pingIntervalNanos = pingIntervalNanos;
-        this.requestQuota =
-                protocol.isServerOnly() ? ClientQuota.RAFT_REQUESTS : ClientQuota.RPC_REQUESTS;
+        this.onResize = onResize;
+        this.queue = new SendQueue(protocol.maxQueueBytes(), onResize);
     }
 
     void start() {
@@ -341,6 +391,7 @@ public final class PeerConnection {
      *   <li>the exception that closed the connection
      * </ul>
      *
+     * @param body must not be modified afterward
      * @param waitMillis how long to wait for room in the send queue. Callers that must not block,
      *     such as Raft, timers and reader threads, pass 0.
      */
@@ -381,75 +432,54 @@ public final class PeerConnection {
         if (frameBytes - LENGTH_BYTES > protocol.maxFrameBytes()) {
             return false;
         }
-        lock.lock();
-        try {
-            long remainingNanos = TimeUnit.MILLISECONDS.toNanos(waitMillis);
-            while (isOpen() && (long) queue.size() + frameBytes > protocol.maxQueueBytes()) {
-                if (remainingNanos <= 0) {
-                    return false;
-                }
-                remainingNanos = notFull.awaitNanos(remainingNanos);
-            }
-            if (!isOpen()) {
-                return false;
-            }
-            ByteBuffer header = ByteBuffer.allocate(LENGTH_BYTES + HEADER_BYTES);
-            header.putInt(frameBytes - LENGTH_BYTES).put(kind).putLong(id).put(type);
-            queue.writeBytes(header.array());
-            queue.writeBytes(body);
-            notEmpty.signal();
-            return true;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return false;
-        } finally {
-            lock.unlock();
-        }
+        ByteBuffer header = ByteBuffer.allocate(LENGTH_BYTES + HEADER_BYTES);
+        header.putInt(frameBytes - LENGTH_BYTES).put(kind).putLong(id).put(type);
+        boolean isReply = kind != REQUEST && kind != PING;
+        return queue.offer(new SendQueue.Frame(header.array(), body, isReply), waitMillis);
     }
 
     private void writeLoop() {
-        var batch = new ByteArrayOutputStream(INITIAL_BUFFER_BYTES);
         try {
-            while (true) {
-                lock.lock();
-                try {
-                    while (queue.size() == 0) {
-                        if (!isOpen()) {
-                            return;
-                        }
-                        notEmpty.await();
-                    }
-                    ByteArrayOutputStream full = queue;
-                    queue = batch;
-                    batch = full;
-                    notFull.signalAll();
-                } finally {
-                    lock.unlock();
-                }
-                batch.writeTo(out);
-                out.flush();
-                if (batch.size() > MAX_RETAINED_BUFFER_BYTES) {
-                    batch = new ByteArrayOutputStream(INITIAL_BUFFER_BYTES);
-                }
-                batch.reset();
-            }
+            queue.writeTo(new BufferedOutputStream(out, BUFFER_BYTES));
         } catch (IOException | InterruptedException e) {
             close(e);
+        }
+    }
+
+    /**
+     * Blocks while the peer is behind in reading its replies. The read timeout closes the
+     * connection if the peer makes no progress. Raft connections are exempt, because a pause would
+     * delay heartbeats.
+     */
+    private void awaitRepliesSent() throws InterruptedException {
+        while (!protocol.isServerOnly() && queue.replyBytes() > MAX_REPLY_BACKLOG_BYTES) {
+            lastRead = System.nanoTime();
+            expectingResponse = true;
+            queue.awaitProgress(MAX_REPLY_BACKLOG_BYTES);
         }
     }
 
     private void readLoop() {
         try {
             while (true) {
+                awaitRepliesSent();
                 readFrame();
             }
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException | InterruptedException | RuntimeException e) {
             close(e);
         } catch (Error e) {
             close(new IOException(e));
             throw e;
         } finally {
             permits.forEach(ClientQuota.Permit::close);
+        }
+    }
+
+    private void addUnreserved(long deltaBytes) {
+        long after = unreservedBytes.addAndGet(deltaBytes);
+        long steps = after / STEP_BYTES - (after - deltaBytes) / STEP_BYTES;
+        if (steps != 0) {
+            onResize.accept(steps * STEP_BYTES * COPIES_PER_REQUEST);
         }
     }
 
@@ -510,7 +540,7 @@ public final class PeerConnection {
 
     private void accept(Request request) {
         boolean tooMany = active.incrementAndGet() > MAX_ACTIVE_REQUESTS;
-        boolean tooMuch = activeBytes.addAndGet(request.body.length) > protocol.maxQueueBytes();
+        boolean tooMuch = activeBytes.addAndGet(request.size) > protocol.maxQueueBytes();
         if (tooMany || tooMuch) {
             request.reject(BUSY_REASON);
         } else {
@@ -587,14 +617,7 @@ public final class PeerConnection {
             return;
         }
         IOUtils.closeQuietly(socket);
-        lock.lock();
-        try {
-            queue = new ByteArrayOutputStream(0);
-            notEmpty.signal();
-            notFull.signalAll();
-        } finally {
-            lock.unlock();
-        }
+        queue.close();
         for (Long id : pending.keySet()) {
             Pending call = pending.remove(id);
             if (call != null) {

@@ -184,7 +184,7 @@ public final class PeerDialer implements AutoCloseable {
                                 + remoteAddress);
             }
             PeerConnection connection =
-                    connections.start(peerHandshake, protocol, stream, null, this::wake);
+                    connections.start(peerHandshake, protocol, stream, null, this::wake, _ -> {});
             started = true;
             return connection;
         } catch (SSLException e) {

@@ -33,7 +33,7 @@ record PeerStream(
         @Nullable GossipKey key,
         InputStream in,
         OutputStream out) {
-    private static final int READ_BUFFER_BYTES = 16 << 10;
+
     private static final int CHANNEL_BINDING_BYTES = 32;
 
     /**
@@ -132,7 +132,7 @@ record PeerStream(
     }
 
     private static InputStream buffered(Socket socket) throws IOException {
-        return new BufferedInputStream(socket.getInputStream(), READ_BUFFER_BYTES);
+        return new BufferedInputStream(socket.getInputStream(), PeerConnection.BUFFER_BYTES);
     }
 
     PeerHandshake readHandshake() throws IOException {

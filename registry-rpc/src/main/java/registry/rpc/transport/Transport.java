@@ -18,7 +18,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.limit.ConnectionLimiter;
+import registry.common.limit.MemoryPool;
 import registry.common.net.IpAddresses;
+import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 import registry.rpc.encryption.Admission;
 import registry.rpc.encryption.Admission.Role;
@@ -42,6 +44,13 @@ public final class Transport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Transport.class);
 
     private static final int MAX_CONNECTIONS_PER_CLIENT = 256;
+
+    /** The memory of a connection during its handshake. */
+    private static final int HANDSHAKE_BYTES = 16 << 10;
+
+    /** The additional memory of a connection that uses TLS. */
+    private static final int TLS_BYTES = 48 << 10;
+
     private static final int BACKLOG = 512;
     private static final long ACCEPT_RETRY_DELAY_NANOS = 20_000_000;
 
@@ -49,7 +58,13 @@ public final class Transport implements AutoCloseable {
     private final Map<Byte, Protocol> protocols = new ConcurrentHashMap<>();
     private final @Nullable TransportTls tls;
     private final Keyring keys;
+
+    /** The connections that are not authenticated yet. They can evict only each other. */
+    private final ConnectionLimiter<Socket> handshakes;
+
+    /** The authenticated connections, except those of Raft, which are never evicted. */
     private final ConnectionLimiter<Socket> incoming;
+
     private @Nullable ServerSocket listener;
     private @Nullable Thread acceptor;
 
@@ -68,9 +83,16 @@ public final class Transport implements AutoCloseable {
      */
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
         this.connections = new Connections(cluster, keys);
+        this.handshakes =
+                MemoryPool.RPC_HANDSHAKES.newLimiter(
+                        FileDescriptorLimit.share(1),
+                        MAX_CONNECTIONS_PER_CLIENT,
+                        connections::discard);
         this.incoming =
-                new ConnectionLimiter<>(
-                        Connections.MAX_INCOMING, MAX_CONNECTIONS_PER_CLIENT, connections::discard);
+                MemoryPool.RPC_CONNECTIONS.newLimiter(
+                        FileDescriptorLimit.share(2),
+                        MAX_CONNECTIONS_PER_CLIENT,
+                        connections::discard);
         this.tls = tls;
         this.keys = keys;
     }
@@ -112,7 +134,8 @@ public final class Transport implements AutoCloseable {
     }
 
     private void accept(Socket socket) throws IOException {
-        if (!incoming.tryAcquire(socket.getInetAddress(), socket)) {
+        int bytes = HANDSHAKE_BYTES + (tls == null ? 0 : TLS_BYTES);
+        if (!handshakes.tryAcquire(socket.getInetAddress(), socket, bytes)) {
             socket.close();
             return;
         }
@@ -149,9 +172,20 @@ public final class Transport implements AutoCloseable {
             }
             if (protocol.isServerOnly()) {
                 connections.rejectClonedPeer(peerHandshake.from(), socket);
+            } else if (!incoming.tryAcquire(
+                    socket.getInetAddress(),
+                    socket,
+                    PeerConnection.CONNECTION_BYTES + (stream.tls() == null ? 0 : TLS_BYTES))) {
+                throw new ProtocolException("too many connections from this address");
             }
             stream.write(connections.handshake(protocol, peerHandshake.from()));
-            connections.start(peerHandshake, protocol, stream, role, () -> releaseSlot(socket));
+            connections.start(
+                    peerHandshake,
+                    protocol,
+                    stream,
+                    role,
+                    () -> releaseSlot(socket),
+                    bytes -> incoming.charge(socket.getInetAddress(), socket, bytes));
             started = true;
         } catch (IOException | RuntimeException e) {
             LOG.debug(
@@ -162,6 +196,7 @@ public final class Transport implements AutoCloseable {
                 connections.reportRejection("rejected incoming connection", e, socket);
             }
         } finally {
+            handshakes.release(socket.getInetAddress(), socket);
             if (!started) {
                 releaseSlot(socket);
                 connections.discard(socket);

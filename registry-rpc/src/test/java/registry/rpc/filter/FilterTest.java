@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Predicate;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
 import registry.api.NodeService;
 import registry.api.json.Json;
@@ -158,6 +160,38 @@ class FilterTest {
 
         assertThatThrownBy(() -> Stream.generate(() -> named).limit(10_000).filter(costly).count())
                 .isInstanceOf(ApiException.class)
+                .hasMessageContaining("timed out after 2 s");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void rejectsComparisonThatIsTooExpensiveForOneValue(boolean isRegex) {
+        NodeService row =
+                Json.of(NodeService.class, json -> json.put("Address", "a".repeat(1_000_000)));
+        String costly =
+                isRegex
+                        ? "Address matches `(?:a?){450}b`"
+                        : "Address contains " + "a".repeat(60_000) + "b";
+        assertThatThrownBy(() -> Filter.of(costly, NodeService.class).test(row))
+                .isInstanceOf(ApiException.class)
+                .hasMessageContaining("a value of \"Address\" has 1000000 characters");
+        String cheap = isRegex ? "Address matches `^a+`" : "Address contains aaa";
+        assertThat(Filter.of(cheap, NodeService.class).test(row)).isTrue();
+    }
+
+    /** Each comparison is allowed, but all of them together would run for minutes. */
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void timeoutAppliesWithinOneRow() {
+        NodeService row = Json.of(NodeService.class, json -> json.put("ID", "a".repeat(1_000_000)));
+        String costly = String.join(" or ", Collections.nCopies(1_000, "ID matches `a.b`"));
+        assertThatThrownBy(() ->
+                        Filter.of(
+                                        costly
+                                                + (" or ID contains " + "a".repeat(400) + "b")
+                                                        .repeat(100),
+                                        NodeService.class)
+                                .test(row))
                 .hasMessageContaining("timed out after 2 s");
     }
 

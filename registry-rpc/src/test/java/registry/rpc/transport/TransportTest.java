@@ -390,6 +390,48 @@ class TransportTest {
         }
     }
 
+    /** Without backpressure, the server would read and answer all requests. */
+    @Test
+    void stopsReadingWhileRepliesAreUnreadAndResumesAfterward() throws Exception {
+        int requests = 200;
+        var answered = new AtomicInteger();
+        var reply = new byte[500_000];
+        PeerConnection.Handler handler =
+                request -> {
+                    request.reply(reply);
+                    answered.incrementAndGet();
+                };
+        server =
+                newTransport(
+                        "c1",
+                        new Protocol(
+                                ECHO,
+                                "server",
+                                handler,
+                                MAX_FRAME,
+                                Integer.MAX_VALUE,
+                                Thread.ofVirtual().factory(),
+                                Role.CLIENT));
+        address = server.listen(new InetSocketAddress("127.0.0.1", 0));
+        try (Socket socket = sendPartialRequest("127.0.0.1", 0, 0)) {
+            var frames = ByteBuffer.allocate(14 * requests);
+            for (long id = 1; id < requests; id++) {
+                frames.putInt(10).put((byte) 2).putLong(id).put((byte) 1);
+            }
+            socket.getOutputStream().write(frames.array(), 0, frames.position());
+            await().until(() -> answered.get() > 1);
+
+            // After each reply that is read, the server may be ahead only by the socket buffers.
+            var in = new DataInputStream(socket.getInputStream());
+            for (int read = 0; read < requests; ) {
+                assertThat(answered.get()).isLessThan(read + requests / 2);
+                int length = in.readInt();
+                in.skipNBytes(length);
+                read += length > reply.length ? 1 : 0;
+            }
+        }
+    }
+
     @Test
     void closesConnectionWhenFrameIsNeverCompleted() throws Exception {
         server = newTransport("c1", clientProtocol("server"));

@@ -1,5 +1,6 @@
 package registry.server.rpc;
 
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Set;
@@ -12,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.common.limit.MemoryPool;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.RpcRoute;
@@ -51,7 +53,6 @@ import registry.server.state.StateWatches;
  */
 public final class BlockingQueries implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(BlockingQueries.class);
-    private static final long CACHE_SIZE_BYTES = 16L << 20;
 
     /** The number of queries that are woken before yielding to other threads. */
     private static final int WAKE_BATCH_SIZE = 64;
@@ -68,7 +69,14 @@ public final class BlockingQueries implements AutoCloseable {
      */
     private static final int MAX_UNCACHED_RESPONSE_BYTES = 64 << 10;
 
-    private static final int MAX_BUFFERED_RESPONSE_BYTES = 32 << 20;
+    /**
+     * The size above which a buffered response becomes a {@link WeakBody}, if it may be streamed.
+     */
+    private static final int MAX_INLINE_RESPONSE_BYTES = 32 << 10;
+
+    /** The maximum size of a response that cannot be streamed. It must fit in a send queue. */
+    private static final long MAX_BUFFERED_RESPONSE_BYTES =
+            Math.min(32 << 20, MemoryPool.RPC_CONNECTIONS.size() / 8 * 7);
 
     /**
      * The maximum wait time for a blocking query whose {@code ?index} is higher than the leader's
@@ -108,7 +116,7 @@ public final class BlockingQueries implements AutoCloseable {
 
     /** Creates a response cache. It must be cleared whenever a snapshot replaces the state. */
     public static ResponseCache newCache() {
-        return new ResponseCache(CACHE_SIZE_BYTES);
+        return new ResponseCache(MemoryPool.RESPONSE_CACHE.size());
     }
 
     /**
@@ -444,9 +452,18 @@ public final class BlockingQueries implements AutoCloseable {
                             Math.max(1, Math.max(index, state.index(TokenResolver.SCOPE))),
                             knowsLeader,
                             ageMillis);
-            return content != null && request.streamed()
-                    ? response.withContent(new ThrottledBody(store, content)).with(meta)
-                    : response.with(meta);
+            if (request.streamed() && content != null) {
+                return response.withContent(new ThrottledBody(store, content)).with(meta);
+            }
+            if (request.streamed()
+                    && readPlan.cached()
+                    && response.body().length > MAX_INLINE_RESPONSE_BYTES) {
+                var generator = new ThrottledBody(store, out -> render(rows()).writeTo(out));
+                return response.withContent(
+                                new WeakBody(new WeakReference<>(response.body()), generator))
+                        .with(meta);
+            }
+            return response.with(meta);
         }
     }
 
@@ -458,14 +475,22 @@ public final class BlockingQueries implements AutoCloseable {
         }
         bufferingPermit.acquire();
         try {
-            ApiResponse buffered = reply.buffered(MAX_BUFFERED_RESPONSE_BYTES);
-            if (buffered.content() != null) {
-                throw new ApiException(
-                        ApiException.Kind.TOO_LARGE,
-                        "The response exceeds the 32 MiB limit for responses that "
-                                + "cannot be streamed; request less data");
+            // The buffer, the body and the encoded reply exist at the same time.
+            int maxBytes = (int) MAX_BUFFERED_RESPONSE_BYTES;
+            while (maxBytes > MAX_CACHED_RESPONSE_BYTES
+                    && MemoryPool.isHeapNearlyFull(4L * maxBytes)) {
+                maxBytes /= 2;
             }
-            return buffered;
+            ApiResponse buffered = reply.buffered(maxBytes);
+            if (buffered.content() == null) {
+                return buffered;
+            }
+            throw maxBytes < MAX_BUFFERED_RESPONSE_BYTES
+                    ? MemoryPool.RPC_STREAMS.exhausted()
+                    : new ApiException(
+                            ApiException.Kind.TOO_LARGE,
+                            "The response exceeds the %d MiB limit for responses that cannot be streamed; request less data"
+                                    .formatted(maxBytes >> 20));
         } finally {
             bufferingPermit.release();
         }

@@ -1,15 +1,9 @@
 package registry.server.rpc;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executor;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.common.limit.ClientQuota;
+import registry.common.limit.ExpensiveWork;
 import registry.rpc.ServerRequest;
 
 /**
@@ -22,8 +16,7 @@ import registry.rpc.ServerRequest;
  *   <li>The first attempt runs on the calling thread. It is aborted if it calls {@link
  *       #markExpensive}, or if it {@linkplain #countRow counts} more than {@link #MAX_CHEAP_ROWS}
  *       rows. Table reads count rows only if the caller has restricted permissions.
- *   <li>The second attempt waits for a per-client permit and runs on a platform thread. The
- *       operating system preempts that thread, whereas a virtual thread would occupy its carrier.
+ *   <li>The second attempt runs as {@link ExpensiveWork}.
  * </ol>
  *
  * <p>An instance belongs to one attempt and is not thread-safe.
@@ -36,21 +29,6 @@ public final class ReadThrottle {
      * agent's host, and the second is the name of the client that called the agent.
      */
     static final char AGENT_SEPARATOR = ' ';
-
-    private static final long THREAD_IDLE_TIMEOUT_SECONDS = 5;
-
-    /**
-     * The thread pool for expensive reads. The pool itself is unbounded, but {@link
-     * ClientQuota#LONG_READS} limits the number of concurrent reads.
-     */
-    private static final Executor THREADS =
-            new ThreadPoolExecutor(
-                    0,
-                    Integer.MAX_VALUE,
-                    THREAD_IDLE_TIMEOUT_SECONDS,
-                    TimeUnit.SECONDS,
-                    new SynchronousQueue<>(),
-                    Thread.ofPlatform().name("expensive-read-", 0).daemon().factory());
 
     /**
      * The exception that aborts the first attempt of a read when the read turns out to be
@@ -105,22 +83,9 @@ public final class ReadThrottle {
     }
 
     private static <T> T runExpensive(String client, Function<ReadThrottle, T> read) {
-        // An agent can make up client names to evade the per-client limit, so a second limit
-        // applies to all clients of an agent together.
         int separator = client.indexOf(AGENT_SEPARATOR);
         String agent = separator < 0 ? client : client.substring(0, separator);
-        try (var _ = ClientQuota.LONG_READS_PER_CLIENT.acquire(client, 1);
-                var _ = ClientQuota.LONG_READS.acquire(agent, 1)) {
-            // The wait is deliberately uninterruptible, because the permits must be held until the
-            // read has finished.
-            return CompletableFuture.supplyAsync(() -> read.apply(new ReadThrottle()), THREADS)
-                    .join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof RuntimeException cause ? cause : e;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw ClientQuota.exhausted();
-        }
+        return ExpensiveWork.run(agent, client, () -> read.apply(new ReadThrottle()));
     }
 
     /** Records that the read has examined a row, whether or not the caller may see it. */

@@ -1,6 +1,8 @@
 package registry.server.rpc;
 
+import java.net.InetAddress;
 import java.nio.BufferUnderflowException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,6 +18,7 @@ import registry.api.ApiException;
 import registry.api.Member;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.FairScheduler;
+import registry.common.limit.MemoryPool;
 import registry.rpc.ApiResponse;
 import registry.rpc.ChunkWriter;
 import registry.rpc.Datacenters;
@@ -46,8 +49,11 @@ public final class RpcServer implements PeerConnection.Handler {
     private static final Executor READ_THREADS =
             task -> Thread.ofVirtual().name("rpc-read").start(task);
 
-    /** The body size above which a response is sent in chunks, if the caller supports streaming. */
-    private static final int MAX_INLINE_BODY_BYTES = 32 << 10;
+    /** The memory of a pending read without its request: its thread, its plan and its watches. */
+    private static final int READ_BYTES = 6 << 10;
+
+    /** The copies of a request's strings that a read keeps, for example in its watches. */
+    private static final int COPIES_PER_READ = 3;
 
     private final ServerClient local;
     private final RetryingServerClient router;
@@ -230,24 +236,69 @@ public final class RpcServer implements PeerConnection.Handler {
                 : router.call(serverRequest, frame.leaderWaitMillis());
     }
 
+    /**
+     * Serves a read. If a blocking query cannot reserve the memory to wait, it is served like any
+     * other read, and is rejected only if its result has not changed.
+     */
     private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
-        ApiResponse immediate = (frame.forwarded() ? local : router).tryQuery(frame.request());
-        if (immediate != null && content(immediate, frame.request()) == null) {
+        InetAddress agent = request.connection().address();
+        long bytes = READ_BYTES + COPIES_PER_READ * frame.request().heapBytes();
+        long minIndex = frame.request().minIndex();
+        ClientQuota.Permit permit =
+                minIndex == 0 ? null : MemoryPool.RPC_BLOCKING.tryReserve(agent, bytes);
+        if (permit != null) {
+            start(request, frame, permit, 0);
+            return;
+        }
+        RpcCodec.RpcRequest nonBlocking =
+                minIndex == 0
+                        ? frame
+                        : new RpcCodec.RpcRequest(
+                                frame.forwarded(),
+                                frame.leaderWaitMillis(),
+                                frame.id(),
+                                frame.write(),
+                                frame.request().waiting(0, Duration.ZERO));
+        ApiResponse immediate =
+                (frame.forwarded() ? local : router).tryQuery(nonBlocking.request());
+        if (immediate != null && requireChanged(immediate, minIndex).content() == null) {
             request.reply(RpcCodec.encodeResponse(immediate));
             return;
         }
+        permit = MemoryPool.RPC_READS.tryReserve(agent, bytes);
+        if (permit == null) {
+            throw MemoryPool.RPC_READS.exhausted();
+        }
+        start(request, nonBlocking, permit, minIndex);
+    }
+
+    private static ApiResponse requireChanged(ApiResponse response, long knownIndex) {
+        if (knownIndex != 0 && Long.compareUnsigned(response.index(), knownIndex) <= 0) {
+            throw MemoryPool.RPC_BLOCKING.exhausted();
+        }
+        return response;
+    }
+
+    private void start(
+            PeerConnection.Request request,
+            RpcCodec.RpcRequest frame,
+            ClientQuota.Permit permit,
+            long knownIndex) {
         Map<Long, RemoteRead> running = reads.get(request.connection());
         if (running == null) {
+            permit.close();
             return;
         }
-        ClientQuota.Permit permit =
-                ClientQuota.RPC_READS.tryAcquire(request.connection().address(), 1);
-        if (permit == null) {
-            throw new ApiException(
-                    ApiException.Kind.OVERLOADED, "too many pending RPC reads, try again later");
+        // Decoding a body makes more copies than the permit covers.
+        if (frame.request().body().length == 0) {
+            request.release();
         }
-        var read = new RemoteRead(request, frame, running, permit);
-        running.put(frame.id(), read);
+        var read = new RemoteRead(request, frame, running, permit, knownIndex);
+        RemoteRead replaced = running.put(frame.id(), read);
+        if (replaced != null) {
+            // Otherwise a caller that reuses an ID would leave a read that outlives the connection.
+            replaced.cancel();
+        }
         FairScheduler.REQUESTS.execute(read.serverRequest.client(), READ_THREADS, read);
         if (!request.connection().isOpen()) {
             read.cancel();
@@ -268,16 +319,6 @@ public final class RpcServer implements PeerConnection.Handler {
                     "rpc: cannot fetch the next chunk: no streamed response with this ID is in progress");
         }
         Thread.ofVirtual().name("rpc-chunk").start(() -> request.reply(read.nextChunk()));
-    }
-
-    /** Returns the body to send in chunks, or null if the response is sent in one frame. */
-    private static @Nullable StreamingBody content(ApiResponse reply, ServerRequest serverRequest) {
-        byte[] body = reply.body();
-        return reply.content() == null
-                        && serverRequest.streamed()
-                        && body.length > MAX_INLINE_BODY_BYTES
-                ? out -> out.write(body)
-                : reply.content();
     }
 
     /**
@@ -309,19 +350,22 @@ public final class RpcServer implements PeerConnection.Handler {
          *
          * @param running the reads in progress on the connection, by attempt ID. This read removes
          *     itself from the map when it ends.
-         * @param permit the permit from the RPC read quota, which is released when the read ends
+         * @param permit the read's memory, which is released when the read ends
+         * @param knownIndex the index that the response must exceed, or 0 to accept any response
          */
         RemoteRead(
                 PeerConnection.Request request,
                 RpcCodec.RpcRequest frame,
                 Map<Long, RemoteRead> running,
-                ClientQuota.Permit permit) {
+                ClientQuota.Permit permit,
+                long knownIndex) {
             this.request = request;
             this.permit = permit;
             this.id = frame.id();
             this.running = running;
             serverRequest = withAgent(request, frame);
-            reading = new FutureTask<>(() -> reply(frame, serverRequest));
+            reading =
+                    new FutureTask<>(() -> requireChanged(reply(frame, serverRequest), knownIndex));
         }
 
         @Override
@@ -340,11 +384,12 @@ public final class RpcServer implements PeerConnection.Handler {
         /** Returns the encoded response, or only its header if the body is fetched in chunks. */
         private byte[] firstFrame() throws ExecutionException, InterruptedException {
             ApiResponse reply = reading.get();
-            content = content(reply, serverRequest);
-            return RpcCodec.encodeResponse(content == null ? reply : reply.withContent(content));
+            content = reply.content();
+            return RpcCodec.encodeResponse(reply);
         }
 
         private void write() {
+
             if (content != null) {
                 chunks.write(request.connection().address(), content);
             }

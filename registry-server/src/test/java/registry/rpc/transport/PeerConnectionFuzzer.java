@@ -96,7 +96,8 @@ public final class PeerConnectionFuzzer {
                         collectLoops,
                         Admission.Role.SERVER);
         var connection =
-                new PeerConnection(handshake, echo, stream, false, () -> {}, Long.MAX_VALUE);
+                new PeerConnection(
+                        handshake, echo, stream, false, () -> {}, _ -> {}, Long.MAX_VALUE);
         connection.start();
         var _ =
                 connection

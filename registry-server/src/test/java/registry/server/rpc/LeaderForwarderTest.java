@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
-import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryPool;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -316,9 +316,12 @@ class LeaderForwarderTest {
                         .limit(2)
                         .<RpcTarget>map(peer -> new RemoteServer("n1", peer, false))
                         .toList();
-        ServerRequest never = get("a", Long.MAX_VALUE, Consistency.STALE);
+        // Long keys fill the address's share with few queries.
+        String key = "k".repeat(10_000);
+        long fitting = MemoryPool.RPC_BLOCKING.clientShare() / (2L * key.length());
+        ServerRequest never = get(key, Long.MAX_VALUE, Consistency.STALE);
         var rejections = new ConcurrentLinkedQueue<Throwable>();
-        for (int n = 0; n < 12_010; n++) {
+        for (int n = 0; n < fitting && rejections.isEmpty(); n++) {
             RpcTarget server = connections.get(n % 2);
             new TestServer.Pending(() -> server.send(never, within(1000)))
                     .exceptionally(e -> {
@@ -326,9 +329,12 @@ class LeaderForwarderTest {
                         return null;
                     });
         }
-        await().until(() -> rejections.size() == 10);
+        await().until(() -> !rejections.isEmpty());
         assertThat(rejections)
-                .allSatisfy(e -> assertThat(e).hasMessageContaining("too many pending RPC reads"));
+                .allSatisfy(e ->
+                        assertThat(e)
+                                .hasMessageContaining(
+                                        "Not enough memory for blocking RPC queries"));
     }
 
     private int forwardedCount() {
@@ -634,12 +640,14 @@ class LeaderForwarderTest {
                         "web",
                         Map.of("tag", Collections.nCopies(200, "some-tag")));
         assertThat(forwarder.call(small).status()).isEqualTo(200);
-        try (var _ = ClientQuota.FORWARDED_REQUESTS.acquire("flooder", Long.MAX_VALUE)) {
+        try (var _ =
+                MemoryPool.FORWARDED_REQUESTS.reserve(
+                        "flooder", MemoryPool.FORWARDED_REQUESTS.clientShare())) {
             var delayed = new TestServer.Pending(() -> forwarder.call(large.withClient("flooder")));
             assertThat(forwarder.call(large.withClient("other")).status()).isEqualTo(200);
             assertThat(forwarder.call(small.withClient("flooder")).status()).isEqualTo(200);
             assertThatThrownBy(delayed::join)
-                    .hasMessageContaining("Too many concurrent large requests");
+                    .hasMessageContaining("Not enough memory for large forwarded requests");
         }
     }
 }

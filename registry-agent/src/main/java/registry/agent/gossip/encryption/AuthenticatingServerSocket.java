@@ -60,7 +60,8 @@ final class AuthenticatingServerSocket extends ServerSocket {
                 LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
                 continue;
             }
-            if (!sockets.incoming.tryAcquire(socket.getInetAddress(), socket)) {
+            if (!sockets.handshakes.tryAcquire(
+                    socket.getInetAddress(), socket, GossipSocket.HANDSHAKE_BYTES)) {
                 socket.closeQuietly();
                 continue;
             }

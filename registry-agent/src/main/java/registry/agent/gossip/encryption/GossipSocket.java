@@ -34,6 +34,15 @@ final class GossipSocket extends Socket {
     private static final int MAX_ADDRESS_BYTES = 64;
     private static final int BUFFER_BYTES = 8 << 10;
 
+    /** The memory of a connection during its handshake. */
+    static final int HANDSHAKE_BYTES = 2 * BUFFER_BYTES;
+
+    /** The memory of an established connection: its buffers, its threads and one small message. */
+    private static final int SESSION_BYTES = 48 << 10;
+
+    /** The memory of a queued message in addition to its content. */
+    private static final int MESSAGE_OVERHEAD_BYTES = 64;
+
     /** The maximum amount of unsent data. The connection is closed if this limit is exceeded. */
     private static final int MAX_QUEUED_BYTES = 8 << 20;
 
@@ -80,6 +89,11 @@ final class GossipSocket extends Socket {
     }
 
     private void startSession(Session newSession) throws IOException {
+        InetAddress peer = getInetAddress();
+        sockets.handshakes.release(peer, this);
+        if (!sockets.sessions.tryAcquire(peer, this, SESSION_BYTES) || isClosed()) {
+            throw new SocketException("too many gossip connections");
+        }
         session = newSession;
         Thread.startVirtualThread(() -> outgoing.sendTo(newSession.out()));
         GossipKey key = newSession.key();
@@ -198,8 +212,10 @@ final class GossipSocket extends Socket {
         sockets.encrypted.remove(this);
         InetAddress peer = getInetAddress();
         if (peer != null) {
-            sockets.incoming.release(peer, this);
+            sockets.handshakes.release(peer, this);
+            sockets.sessions.release(peer, this);
         }
+        outgoing.queue.clear();
         outgoing.queue.add(END_OF_STREAM);
         super.close();
     }
@@ -235,6 +251,11 @@ final class GossipSocket extends Socket {
                 closeQuietly();
                 throw new SocketException("send queue is full because the peer is not reading");
             }
+            sockets.sessions.charge(
+                    getInetAddress(), GossipSocket.this, length + MESSAGE_OVERHEAD_BYTES);
+            if (isClosed()) {
+                throw new SocketException("send queue is full because the peer is not reading");
+            }
             queue.add(Arrays.copyOfRange(bytes, offset, offset + length));
         }
 
@@ -244,6 +265,10 @@ final class GossipSocket extends Socket {
                 while (next != END_OF_STREAM) {
                     out.write(next);
                     queued.addAndGet(-next.length);
+                    sockets.sessions.charge(
+                            getInetAddress(),
+                            GossipSocket.this,
+                            -next.length - MESSAGE_OVERHEAD_BYTES);
                     if (queue.isEmpty()) {
                         out.flush();
                     }

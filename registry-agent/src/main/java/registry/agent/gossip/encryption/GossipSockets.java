@@ -18,6 +18,7 @@ import org.slf4j.LoggerFactory;
 import registry.common.harness.DropList;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.LogRateLimiter;
+import registry.common.limit.MemoryPool;
 import registry.common.os.FileDescriptorLimit;
 import registry.rpc.encryption.GossipKey;
 import registry.rpc.encryption.Handshake;
@@ -44,12 +45,24 @@ public final class GossipSockets extends DefaultSocketFactory {
     final Set<GossipSocket> encrypted = ConcurrentHashMap.newKeySet();
 
     /**
-     * The limiter for incoming connections. The per-address limit is high because all agents of a
-     * test cluster may share one address.
+     * The per-address limit, which is high because all agents of a test cluster may share one
+     * address.
      */
-    final ConnectionLimiter<GossipSocket> incoming =
-            new ConnectionLimiter<>(
-                    Math.min(2048, FileDescriptorLimit.share(1)), 512, GossipSocket::closeQuietly);
+    private static final int MAX_CONNECTIONS_PER_ADDRESS = 512;
+
+    /** The incoming connections that are not authenticated yet. They can evict only each other. */
+    final ConnectionLimiter<GossipSocket> handshakes =
+            MemoryPool.GOSSIP_HANDSHAKES.newLimiter(
+                    FileDescriptorLimit.share(1),
+                    MAX_CONNECTIONS_PER_ADDRESS,
+                    GossipSocket::closeQuietly);
+
+    /** The established connections in both directions, with their send queues. */
+    final ConnectionLimiter<GossipSocket> sessions =
+            MemoryPool.GOSSIP_CONNECTIONS.newLimiter(
+                    FileDescriptorLimit.share(1),
+                    MAX_CONNECTIONS_PER_ADDRESS,
+                    GossipSocket::closeQuietly);
 
     private final LogRateLimiter rejectionLogLimiter = new LogRateLimiter(Duration.ofSeconds(30));
 

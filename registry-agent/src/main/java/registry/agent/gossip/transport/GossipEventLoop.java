@@ -41,6 +41,10 @@ public final class GossipEventLoop extends Protocol {
     private static final int EVENT_OVERHEAD_BYTES = 256;
 
     private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
+
+    /** Separate from {@link #queueSpace}, so that TCP messages cannot crowd out heartbeats. */
+    private final Semaphore datagramSpace = new Semaphore(1 << 20);
+
     private final GossipConfig config;
     private final Inbox inbox;
     private final Consumer<ProtocolAction.ForAgent> agent;
@@ -137,13 +141,14 @@ public final class GossipEventLoop extends Protocol {
 
     /** Queues a datagram, or drops it if the queue is full. */
     private void acceptDatagram(ProtocolEvent event) {
-        if (queueSpace.tryAcquire(EVENT_OVERHEAD_BYTES)) {
+        if (datagramSpace.tryAcquire(EVENT_OVERHEAD_BYTES)) {
             enqueue(event, EVENT_OVERHEAD_BYTES);
         }
     }
 
     private void enqueue(ProtocolEvent event, int bytes) {
-        inbox.add(now(), event, () -> queueSpace.release(bytes));
+        Semaphore space = event instanceof ProtocolEvent.Packet ? datagramSpace : queueSpace;
+        inbox.add(now(), event, () -> space.release(bytes));
         if (!(event instanceof ProtocolEvent.Packet(Datagram datagram, var from))
                 || datagram.kind() != Datagram.Kind.HEARTBEAT) {
             LockSupport.unpark(thread);

@@ -24,7 +24,7 @@ import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.common.harness.DropList;
-import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryPool;
 import registry.common.util.ByteArrays;
 
 /**
@@ -197,7 +197,7 @@ public final class GossipTcp extends TCP {
                 });
         try (var _ =
                 length > QUOTA_THRESHOLD_BYTES
-                        ? ClientQuota.GOSSIP_MESSAGES.acquire(stream, length)
+                        ? MemoryPool.GOSSIP_MESSAGES.reserve(stream, 2L * length)
                         : null) {
             byte[] message = stream.readNBytes(length);
             if (message.length < length) {

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Idle connections stay open indefinitely between requests. Some {@code Host} values are
  * accepted even though Jetty would reject them: {@code :8500}, {@code [127.0.0.1]:8500} and the
  * empty value. Go clients send {@code :8500} if the configured address has no host. {@link
- * RequestHeaderParser} limits the memory used by large headers.
+ * RequestHeaderParser} accounts for the memory of the headers.
  */
 final class Http1Connections extends HttpConnectionFactory {
     /**
@@ -50,8 +50,11 @@ final class Http1Connections extends HttpConnectionFactory {
      */
     private static final int MAX_HEADER_FIELDS = 256;
 
-    Http1Connections(HttpConfiguration configuration) {
+    private final ConnectionMemory memory;
+
+    Http1Connections(HttpConfiguration configuration, ConnectionMemory memory) {
         super(configuration);
+        this.memory = memory;
     }
 
     @Override
@@ -86,6 +89,7 @@ final class Http1Connections extends HttpConnectionFactory {
                                 throw new HttpException.RuntimeException(
                                         HttpStatus.REQUEST_HEADER_FIELDS_TOO_LARGE_431);
                             }
+                            ((RequestHeaderParser) getParser()).countField();
                             super.parsedHeader(
                                     field.getHeader() == HttpHeader.HOST
                                             ? parseHost(field)
@@ -102,7 +106,8 @@ final class Http1Connections extends HttpConnectionFactory {
                     Objects.requireNonNull(handler),
                     getHttpConfiguration().getRequestHeaderSize(),
                     compliance,
-                    peer instanceof InetSocketAddress tcp ? tcp.getAddress() : "");
+                    peer instanceof InetSocketAddress tcp ? tcp.getAddress() : "",
+                    bytes -> memory.charge(this, bytes));
         }
 
         @Override

@@ -14,7 +14,6 @@ import jdk.net.ExtendedSocketOptions;
 import org.eclipse.jetty.alpn.server.ALPNServerConnectionFactory;
 import org.eclipse.jetty.http.UriCompliance;
 import org.eclipse.jetty.http2.server.HTTP2ServerConnectionFactory;
-import org.eclipse.jetty.io.Connection;
 import org.eclipse.jetty.io.ManagedSelector;
 import org.eclipse.jetty.io.SocketChannelEndPoint;
 import org.eclipse.jetty.io.WindowRateControl;
@@ -58,7 +57,7 @@ public final class HttpListeners implements AutoCloseable {
 
     private final Server server;
     private final AgentConfig config;
-    private final Connection.Listener connections;
+    private final ConnectionMemory connections;
     private final List<ServerConnector> plain = new ArrayList<>();
     private final List<ServerConnector> secure = new ArrayList<>();
     private @Nullable HttpsCertificates certificates;
@@ -68,7 +67,7 @@ public final class HttpListeners implements AutoCloseable {
      *
      * @param server the Jetty server that handles the requests
      */
-    public HttpListeners(Server server, AgentConfig config, Connection.Listener connections) {
+    public HttpListeners(Server server, AgentConfig config, ConnectionMemory connections) {
         this.server = server;
         this.config = config;
         this.connections = connections;
@@ -93,7 +92,7 @@ public final class HttpListeners implements AutoCloseable {
                                     "http",
                                     address,
                                     config.ports().http(),
-                                    new Http1Connections(http())));
+                                    new Http1Connections(http(), connections)));
                 }
             }
             if (!config.https().addresses().isEmpty()) {
@@ -108,7 +107,7 @@ public final class HttpListeners implements AutoCloseable {
     private void openSecure(AgentConfig.Https https) throws IOException {
         var loaded = new HttpsCertificates(https);
         certificates = loaded;
-        var http = new Http1Connections(http());
+        var http = new Http1Connections(http(), connections);
         var http2 = http2();
         // When the factory is given no protocol list, ALPN offers all of the connector's protocols
         // under their standard names.
@@ -145,6 +144,7 @@ public final class HttpListeners implements AutoCloseable {
         configuration.addCustomizer(new HostHeaderCustomizer());
         var http2 = new HTTP2ServerConnectionFactory(configuration);
         http2.setMaxConcurrentStreams(MAX_STREAMS);
+        http2.setInitialStreamRecvWindow(ConnectionMemory.HTTP2_STREAM_WINDOW_BYTES);
         // Jetty closes a connection that causes too many events per second, such as stream
         // cancellations. The limit is high enough for a client to cancel all of its queries at
         // once.
@@ -175,8 +175,12 @@ public final class HttpListeners implements AutoCloseable {
     private void openSocket(Path path) throws IOException {
         var connector =
                 new UnixSocketConnector(
-                        server, new Http1Connections(http()), path, config.http().unixSockets());
+                        server,
+                        new Http1Connections(http(), connections),
+                        path,
+                        config.http().unixSockets());
         connector.prepare();
+        connector.addBean(connections);
         connector.setIdleTimeout(0);
         connector.setAcceptQueueSize(BACKLOG);
         server.addConnector(connector);

@@ -1,31 +1,52 @@
 package registry.agent.http.listener;
 
 import java.nio.ByteBuffer;
+import java.util.function.LongConsumer;
 import org.eclipse.jetty.http.HttpCompliance;
 import org.eclipse.jetty.http.HttpException;
 import org.eclipse.jetty.http.HttpParser;
 import org.eclipse.jetty.http.HttpStatus;
 import org.jspecify.annotations.Nullable;
 import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryPool;
 
 /**
- * An HTTP parser that charges unusually large headers to the client's quota until the request
- * completes. This bounds the memory that many connections with large headers can use.
+ * An HTTP parser that accounts for the memory of request headers. Jetty's parser never shrinks its
+ * buffers, so a connection stays charged for the largest headers that it has received. Unusually
+ * large headers also reserve memory until their request completes.
  */
 final class RequestHeaderParser extends HttpParser {
-    /**
-     * The size up to which a request's headers do not count toward the client's quota. Larger
-     * headers are rare and usually contain single sign-on cookies.
-     */
-    private static final int UNMETERED_HEADER_BYTES = 16 << 10;
+    /** The size above which headers reserve memory. Such headers usually have sign-on cookies. */
+    private static final int SMALL_HEADER_BYTES = 16 << 10;
 
+    /** The memory per byte of the headers. A buffer doubles in size and has two-byte characters. */
+    private static final int BYTES_PER_BYTE = 4;
+
+    private static final int BYTES_PER_FIELD = 128;
+
+    /** The granularity of the charge. The connection's own size includes the first step. */
+    private static final int STEP_BYTES = 1 << 10;
+
+    private final LongConsumer connection;
+    private int fields;
+    private long chargedBytes = STEP_BYTES;
     private final Object client;
-    private int allowedBytes = UNMETERED_HEADER_BYTES;
+    private int allowedBytes = SMALL_HEADER_BYTES;
     private ClientQuota.@Nullable Permit permit;
 
+    /**
+     * Creates a parser.
+     *
+     * @param connection adds bytes to the connection's size
+     */
     RequestHeaderParser(
-            RequestHandler handler, int maxHeaderBytes, HttpCompliance compliance, Object client) {
+            RequestHandler handler,
+            int maxHeaderBytes,
+            HttpCompliance compliance,
+            Object client,
+            LongConsumer connection) {
         super(handler, maxHeaderBytes, compliance);
+        this.connection = connection;
         this.client = client;
         // Disable Jetty's header cache. It would allocate 100 KB for each connection that serves
         // more than one request.
@@ -35,14 +56,19 @@ final class RequestHeaderParser extends HttpParser {
     @Override
     public boolean parseNext(ByteBuffer buffer) {
         boolean ready = super.parseNext(buffer);
+        long bytes = (long) BYTES_PER_BYTE * getHeaderLength() + (long) BYTES_PER_FIELD * fields;
+        if (bytes > chargedBytes) {
+            long growth = bytes - chargedBytes + STEP_BYTES;
+            chargedBytes += growth;
+            connection.accept(growth);
+        }
         if (getHeaderLength() <= allowedBytes || ready) {
             return ready;
         }
+        release();
         int next = 2 * getHeaderLength();
-        ClientQuota.Permit larger = ClientQuota.HTTP_HEADERS.tryAcquire(client, next);
-        if (larger != null) {
-            release();
-            permit = larger;
+        permit = MemoryPool.HTTP_HEADERS.tryReserve(client, (long) BYTES_PER_BYTE * next);
+        if (permit != null) {
             allowedBytes = next;
         } else {
             buffer.position(buffer.limit());
@@ -51,9 +77,14 @@ final class RequestHeaderParser extends HttpParser {
         return false;
     }
 
+    void countField() {
+        fields++;
+    }
+
     @Override
     public void reset() {
         super.reset();
+        fields = 0;
         release();
     }
 
@@ -61,7 +92,7 @@ final class RequestHeaderParser extends HttpParser {
         if (permit != null) {
             permit.close();
             permit = null;
-            allowedBytes = UNMETERED_HEADER_BYTES;
+            allowedBytes = SMALL_HEADER_BYTES;
         }
     }
 }

@@ -34,7 +34,12 @@ record AgentCheckRoutes(LocalState local) {
         addTtlRoute(namespaced, "/v1/agent/check/pass/", HealthCheck.PASSING);
         addTtlRoute(namespaced, "/v1/agent/check/warn/", HealthCheck.WARNING);
         addTtlRoute(namespaced, "/v1/agent/check/fail/", HealthCheck.CRITICAL);
-        namespaced.add("PUT", "/v1/agent/check/update/", this::update, RouteFlag.FREQUENT);
+        namespaced.add(
+                "PUT",
+                "/v1/agent/check/update/",
+                this::update,
+                RouteFlag.FREQUENT,
+                RouteFlag.CHECK_UPDATE);
         table.with(RequiredPermission.write(Resource.NODE))
                 .add("PUT", "/v1/agent/maintenance", this::maintenance);
     }
@@ -51,23 +56,21 @@ record AgentCheckRoutes(LocalState local) {
                             request.query().first("note"));
                     return OK;
                 },
-                RouteFlag.FREQUENT);
+                RouteFlag.FREQUENT,
+                RouteFlag.CHECK_UPDATE);
     }
 
     private ApiResponse checks(ApiRequest request) {
         Authorizer caller = request.authorizer();
-        return ApiResponse.json(
+        return AgentServiceRoutes.filtered(
                 request,
-                AgentServiceRoutes.filtered(
-                        request,
-                        local.checks(),
-                        check ->
-                                caller.allows(
-                                        check.serviceId().isEmpty()
-                                                ? Permission.read(Resource.NODE, check.node())
-                                                : Permission.read(
-                                                        Resource.SERVICE, check.serviceName())),
-                        HealthCheck.class));
+                local::checks,
+                check ->
+                        caller.allows(
+                                check.serviceId().isEmpty()
+                                        ? Permission.read(Resource.NODE, check.node())
+                                        : Permission.read(Resource.SERVICE, check.serviceName())),
+                HealthCheck.class);
     }
 
     private ApiResponse register(ApiRequest request) {

@@ -4,7 +4,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
@@ -22,7 +21,6 @@ import registry.rpc.ApiResponse;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
-import registry.rpc.filter.Filter;
 
 /**
  * The {@code /v1/agent} endpoints for agent information, membership and lifecycle, compatible with
@@ -183,7 +181,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                         .filter(member ->
                                 caller.allows(Permission.read(Resource.NODE, member.name())))
                         .toList();
-        Predicate<Member> filter = Filter.of(request.query().first("filter"), Member.class);
+
         List<Member> poolMembers =
                 wan
                         ? members.stream()
@@ -191,7 +189,8 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                                 .map(this::wanMember)
                                 .toList()
                         : members;
-        return ApiResponse.json(request, poolMembers.stream().filter(filter).toList());
+        return request.respondFiltered(
+                Member.class, filter -> poolMembers.stream().filter(filter).toList());
     }
 
     /**

@@ -1,5 +1,6 @@
 package registry.agent.http.local;
 
+import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
@@ -11,6 +12,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig;
@@ -34,7 +36,6 @@ import registry.rpc.RouteFlag;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
-import registry.rpc.filter.Filter;
 
 /**
  * The {@code /v1/agent/service} and {@code /v1/agent/health} endpoints, compatible with Consul
@@ -50,7 +51,17 @@ record AgentServiceRoutes(AgentConfig config, LocalState local) {
 
     /** A service together with its checks and their aggregated status. */
     record ServiceHealth(
-            String aggregatedStatus, @Nullable AgentService service, @Nullable JsonNode checks) {}
+            String aggregatedStatus,
+            @Nullable AgentService service,
+            @Nullable ClientChecks checks) {}
+
+    /** Checks that are converted only while they are serialized, because the result is large. */
+    record ClientChecks(List<HealthCheck> checks) {
+        @JsonValue
+        JsonNode json() {
+            return toClientFormat(checks);
+        }
+    }
 
     void addTo(RouteTable.Builder table) {
         RouteTable.Builder all = table.with(RequiredPermission.HANDLER, RouteFlag.NAMESPACED);
@@ -65,29 +76,23 @@ record AgentServiceRoutes(AgentConfig config, LocalState local) {
 
     private ApiResponse services(ApiRequest request) {
         Authorizer caller = request.authorizer();
-        return ApiResponse.json(
+        return filtered(
                 request,
-                filtered(
-                        request,
-                        local.services(),
-                        service ->
-                                caller.allows(Permission.read(Resource.SERVICE, service.service())),
-                        AgentService.class));
+                local::services,
+                service -> caller.allows(Permission.read(Resource.SERVICE, service.service())),
+                AgentService.class);
     }
 
-    /**
-     * Returns the entries that are visible to the caller and match the request's filter expression.
-     */
-    static <T> SortedMap<String, T> filtered(
-            ApiRequest request, Map<String, T> all, Predicate<T> visible, Class<T> type) {
-        Predicate<T> filter = Filter.of(request.query().first("filter"), type);
-        SortedMap<String, T> matching = new TreeMap<>();
-        all.forEach((id, value) -> {
-            if (visible.test(value) && filter.test(value)) {
-                matching.put(id, value);
-            }
-        });
-        return matching;
+    /** Responds with the entries that are visible to the caller and match the request's filter. */
+    static <T> ApiResponse filtered(
+            ApiRequest request, Supplier<Map<String, T>> all, Predicate<T> visible, Class<T> type) {
+        return request.respondFiltered(
+                type,
+                filter -> {
+                    SortedMap<String, T> matching = new TreeMap<>(all.get());
+                    matching.values().removeIf(visible.and(filter).negate());
+                    return matching;
+                });
     }
 
     /**
@@ -114,7 +119,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local) {
             return ApiResponse.text(404, "unknown service ID: " + id);
         }
         requireServiceRead(request, found.get().service(), id);
-        return ApiResponse.json(request, found.get())
+        return request.respond(found::get)
                 .with("X-Consul-Contenthash", String.valueOf(found.get().contentHash()));
     }
 
@@ -233,7 +238,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local) {
                     case HealthCheck.WARNING -> 429;
                     default -> 503;
                 };
-        ApiResponse response = wantsText(request) ? text(status) : ApiResponse.json(request, body);
+        ApiResponse response = wantsText(request) ? text(status) : request.respond(() -> body);
         return response.withStatus(code).with("X-Consul-Reason", status);
     }
 
@@ -261,7 +266,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local) {
         for (HealthCheck check : checks) {
             worst = worse(worst, check.isMaintenance() ? MAINTENANCE : check.status());
         }
-        return new ServiceHealth(worst, service, toClientFormat(checks));
+        return new ServiceHealth(worst, service, new ClientChecks(checks));
     }
 
     /**

@@ -6,6 +6,8 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.Membership;
@@ -48,25 +50,33 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
             if (event.serviceFilter().isEmpty()) {
                 return true;
             }
-            Pattern name = BoundedRegex.compile(event.serviceFilter());
+            Predicate<String> name = matcher(event.serviceFilter());
             Stream<AgentService> matchingServices =
-                    services.stream().filter(service -> name.matcher(service.service()).find());
+                    services.stream().filter(service -> name.test(service.service()));
             return event.tagFilter().isEmpty()
                     ? matchingServices.findAny().isPresent()
                     : anyMatches(
                             event.tagFilter(),
                             matchingServices.flatMap(service -> service.tags().stream()));
         } catch (PatternSyntaxException | IllegalArgumentException | ApiException e) {
-            return false; // The event is invalid or uses unsupported regular expression syntax.
+            return false; // The event is invalid, or its filter is unsupported or too expensive.
         }
     }
 
     private static boolean anyMatches(String filter, Stream<String> values) {
-        if (filter.isEmpty()) {
-            return true;
-        }
+        return filter.isEmpty() || values.anyMatch(matcher(filter));
+    }
+
+    /** Returns a predicate that throws once all of its inputs together are too long to match. */
+    private static Predicate<String> matcher(String filter) {
         Pattern regex = BoundedRegex.compile(filter);
-        return values.anyMatch(text -> regex.matcher(text).find());
+        var remaining = new AtomicLong(BoundedRegex.maxInputLength(regex));
+        return text -> {
+            if (remaining.addAndGet(-1L - text.length()) < 0) {
+                throw ApiException.badRequest("event filter is too expensive: " + filter);
+            }
+            return regex.matcher(text).find();
+        };
     }
 
     void addTo(RouteTable.Builder table) {
@@ -148,7 +158,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                             : options.maxWait());
         }
         List<UserEvent> events = matching(request);
-        return ApiResponse.json(request, events).with("X-Consul-Index", index(events));
+        return request.respond(() -> events).with("X-Consul-Index", index(events));
     }
 
     /** Returns the events that the caller may read, filtered by the {@code name} parameter. */

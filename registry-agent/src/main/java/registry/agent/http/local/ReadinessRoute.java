@@ -8,6 +8,7 @@ import registry.api.ErrorTexts;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.Freshness;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 
 /**
@@ -30,7 +31,8 @@ record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress) {
     }
 
     void addTo(RouteTable.Builder table) {
-        table.with(RequiredPermission.NONE).add("GET", "/v1/agent/ready", _ -> check());
+        table.with(RequiredPermission.NONE)
+                .add("GET", "/v1/agent/ready", _ -> check(), RouteFlag.PROBE);
     }
 
     ApiResponse check() {

@@ -25,6 +25,7 @@ import registry.api.ApiException;
 import registry.api.ErrorTexts;
 import registry.api.json.Json;
 import registry.api.json.Strings;
+import registry.common.limit.MemoryPool;
 import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
@@ -59,10 +60,12 @@ public final class AclCache {
     private static final long IDLE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
     /**
-     * The maximum number of cached tokens. Each token uses about 16 KB of memory for its secret,
-     * its rules and the blocking query that refreshes it.
+     * The memory of a token: its secret, typical rules and the blocking query that refreshes it.
      */
-    private static final int MAX_TOKENS = 2048;
+    private static final int TOKEN_BYTES = 8 << 10;
+
+    private static final long MAX_TOKENS =
+            Math.min(2048, MemoryPool.ACL_TOKENS.size() / TOKEN_BYTES);
 
     private static final long RESOLVE_TIMEOUT_SECONDS = 30;
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);

@@ -2,14 +2,20 @@ package registry.agent.http.route;
 
 import java.io.InputStream;
 import java.net.InetAddress;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.limit.ClientKey;
+import registry.common.limit.ExpensiveWork;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
+import registry.rpc.StreamingBody;
 import registry.rpc.acl.Authorizer;
+import registry.rpc.filter.Filter;
 
 /**
  * An HTTP request as route handlers see it, independent of the HTTP server.
@@ -41,6 +47,8 @@ public record ApiRequest(
         implements ApiResponse.JsonFormat {
     public static final byte[] NO_BODY = {};
 
+    private static final int MAX_BUFFERED_RESPONSE_BYTES = 64 << 10;
+
     private ApiRequest with(byte[] body, InputStream upload) {
         return new ApiRequest(
                 method, path, rest, query, headers, client, token, aclCache, pretty, body, upload);
@@ -68,8 +76,62 @@ public record ApiRequest(
      * of the filter may be queued.
      */
     public boolean mayWait() {
+        return isBlockingQuery() || method.equals("GET") && query.has("filter");
+    }
+
+    /** Returns whether the request is a read that asks to wait for a change. */
+    public boolean isBlockingQuery() {
+        String index = query.first("index");
         return method.equals("GET")
-                && (query.has("index") || query.has("hash") || query.has("filter"));
+                && (!index.isEmpty() && !index.equals("0") || !query.first("hash").isEmpty());
+    }
+
+    /** Returns a copy that is answered with the current data instead of waiting for a change. */
+    public ApiRequest withoutBlocking() {
+        return new ApiRequest(
+                method,
+                path,
+                rest,
+                query.without("index", "hash"),
+                headers,
+                client,
+                token,
+                aclCache,
+                pretty,
+                body,
+                upload);
+    }
+
+    /**
+     * Returns a JSON response that may be large. A large response is streamed, and its value is
+     * computed again at that time, so that the response holds no memory while it waits for its
+     * turn.
+     */
+    public ApiResponse respond(Supplier<?> value) {
+        StreamingBody content =
+                out -> {
+                    if (pretty) {
+                        Json.writePretty(value.get(), out);
+                    } else {
+                        Json.write(value.get(), out);
+                    }
+                };
+        return ApiResponse.json(NO_BODY).withContent(content).buffered(MAX_BUFFERED_RESPONSE_BYTES);
+    }
+
+    /**
+     * Returns a response like {@link #respond}, whose value depends on the {@code filter}
+     * parameter.
+     *
+     * @param select computes the value from the compiled filter
+     */
+    public <T> ApiResponse respondFiltered(Class<T> type, Function<Predicate<T>, Object> select) {
+        String filter = query.first("filter");
+        Supplier<Object> value = () -> select.apply(Filter.of(filter, type));
+        return respond(
+                filter.isEmpty()
+                        ? value
+                        : () -> ExpensiveWork.run(clientNetwork(), clientNetwork(), value));
     }
 
     /**

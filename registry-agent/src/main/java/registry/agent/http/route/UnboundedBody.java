@@ -7,4 +7,8 @@ import registry.rpc.StreamingBody;
  * interrupted when the client disconnects or the agent shuts down. The body must then stop writing,
  * and the response is completed normally.
  */
-public interface UnboundedBody extends StreamingBody {}
+public interface UnboundedBody extends StreamingBody {
+
+    /** The memory that such a body may hold for a slow client, in bytes. */
+    int MAX_BYTES = 1 << 20;
+}

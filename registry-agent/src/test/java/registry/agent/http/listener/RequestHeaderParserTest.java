@@ -31,7 +31,7 @@ class RequestHeaderParserTest {
      */
     @Test
     void doesNotCacheHeaderFields() throws Exception {
-        var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, "");
+        var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, "", _ -> {});
         for (int i = 0; i < 3; i++) {
             parser.parseNext(ByteBuffer.wrap(REQUEST));
             parser.parseNext(ByteBuffer.allocate(0));
@@ -51,7 +51,7 @@ class RequestHeaderParserTest {
                     return () -> {
                         var parser =
                                 new RequestHeaderParser(
-                                        handler, 4 << 20, HttpCompliance.RFC9110, "");
+                                        handler, 4 << 20, HttpCompliance.RFC9110, "", _ -> {});
                         parser.parseNext(bytes.rewind());
                         parser.release();
                     };
