@@ -12,29 +12,28 @@ pom=$(find target/test-kit/bundle -name '*.pom') || { echo "run make install-tes
 published() {
     sed -n "s,^  <$1>\(.*\)</$1>\$,\1,p" "$pom"
 }
-repository=$HOME/.m2/repository
-set -- -q --batch-mode "-Dtest-kit.groupId=$(published groupId)" "-Dtest-kit.version=$(published version)" "$@"
+group=$(published groupId)
+artifact=$(echo "$group" | tr . /)/test-kit
 
+# The project gets its own Maven repository, which starts with only the installed library.
 project=$(mktemp -d)
 trap 'rm -rf "$project"' EXIT
 trap 'exit 130' INT TERM
-mkdir "$project/src"
+mkdir -p "$project/src" "$project/repository/$artifact"
+cp -R "$HOME/.m2/repository/$artifact/." "$project/repository/$artifact"
 cp test-kit/example/pom.xml "$project"
 cp -R test-kit/src/test "$project/src"
-cd "$project"
-export XDG_CACHE_HOME="$project/cache" MAVEN_OPTS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'
-
-as_user=
+set -- mvn --batch-mode "-Dmaven.repo.local=$project/repository" "-Dtest-kit.groupId=$group" \
+    "-Dtest-kit.version=$(published version)" "$@"
 if [ "$(id -u)" = 0 ]; then
-    # The user nobody cannot read root's Maven repository. A run that matches no tag downloads everything that is needed.
-    mvn "$@" test -Dgroups=none
-    cp -Rl "$repository" repository 2>/dev/null || cp -Rn "$repository" .
-    rm -rf target
-    chown nobody .
-    as_user="setpriv --reuid nobody --regid $(id -g nobody) --clear-groups env HOME=$project"
-    set -- --offline "-Dmaven.repo.local=$project/repository" "$@"
+    chown -R nobody "$project"
+    set -- setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups env "HOME=$project" "$@"
 fi
+
+cd "$project"
+export XDG_CACHE_HOME="$project/cache" MAVEN_OPTS="${MAVEN_OPTS-} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+mvn --version | grep "^Java"
 for run in $(seq "$runs"); do
-    $as_user mvn "$@" test "-Dregistry.seed=$run"
+    "$@" -q -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=info test "-Dregistry.seed=$run"
     echo "run $run of $runs passed"
 done

@@ -119,6 +119,7 @@
                 </goals>
                 <configuration>
                   <outputFile>${project.build.directory}/publish/classes.jar</outputFile>
+                  <createDependencyReducedPom>false</createDependencyReducedPom>
                   <artifactSet>
                     <includes>
                       <include>com.fasterxml.jackson.core:jackson-core</include>
