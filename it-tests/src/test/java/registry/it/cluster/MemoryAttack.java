@@ -37,7 +37,7 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
     private static final String NEVER = "stale&index=999999999&wait=10m";
 
     private static final byte QUERY = 0;
-    private static final byte LEADER_QUERY = 1;
+
     private static final byte WRITE = 2;
     private static final byte STREAMED = 4;
     private static final byte STALE = 2;
@@ -52,13 +52,6 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
         byte[] tags = text("&tag=%C4%80".repeat(990) + HEADERS + "\r\n");
         byte[] fields = text(("x: " + "a".repeat(58) + "\r\n").repeat(250));
         String regex = "Notes%20matches%20%60(?:a?)%7B450%7Db%60";
-        byte[] authorize =
-                text(
-                        "[{\"Resource\":\"key\",\"Access\":\"read\",\"Segment\":\""
-                                + "<".repeat(170_000)
-                                + "\"}]");
-        byte[] authorizeFrame =
-                frame(1, LEADER_QUERY, 0, 0, authorize, "POST /v1/internal/acl/authorize", "");
         byte[] writeFrame = frame(1, WRITE, 0, 0, value, "PUT /v1/kv/", "written");
         byte[] partialFrame =
                 ByteArrays.of(4 * MIB, (byte) 2, 1L, (byte) 1, letters(4 * MIB - KIB));
@@ -145,7 +138,10 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                 new MemoryAttack("RPC handshakes", RPC, 1_500, _ -> List.of(text("RGST"))),
                 new MemoryAttack("RPC connections", RPC, 1_500, n -> List.of(rpc.apply(n))),
                 new MemoryAttack(
-                        "RPC replies", RPC, 20, n -> repeat(rpc.apply(n), 42, _ -> authorizeFrame)),
+                        "RPC replies",
+                        RPC,
+                        20,
+                        n -> repeat(rpc.apply(n), 60, id -> read(id, 0, 0, "large"))),
                 new MemoryAttack(
                         "RPC writes", RPC, 50, n -> repeat(rpc.apply(n), 4, _ -> writeFrame)),
                 new MemoryAttack(
