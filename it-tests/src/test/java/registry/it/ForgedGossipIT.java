@@ -45,7 +45,7 @@ final class ForgedGossipIT {
             await().atMost(TIMEOUT).until(() -> writes(client));
             JsonNode self = get(server, "/v1/agent/self");
             String nodeId = self.at("/Config/NodeID").asText();
-            Map<String, String> facts =
+            Map<String, String> metadata =
                     Map.of(
                             "raft_id", self.at("/Stats/raft/raft_id").asText(),
                             "cluster_id", self.at("/Stats/raft/cluster_id").asText(),
@@ -53,9 +53,10 @@ final class ForgedGossipIT {
             long farFuture = System.currentTimeMillis() + Duration.ofDays(300_000).toMillis();
             List<Map<String, Object>> records =
                     List.of(
-                            serverRecord("n1", nodeId, serverPorts[2], Long.MAX_VALUE, facts),
-                            serverRecord("n1", nodeId, 9, farFuture, facts),
-                            serverRecord("same-raft-id", UUID.randomUUID().toString(), 9, 1, facts),
+                            serverRecord("n1", nodeId, serverPorts[2], Long.MAX_VALUE, metadata),
+                            serverRecord("n1", nodeId, 9, farFuture, metadata),
+                            serverRecord(
+                                    "same-raft-id", UUID.randomUUID().toString(), 9, 1, metadata),
                             serverRecord(
                                     "invented",
                                     UUID.randomUUID().toString(),
@@ -65,7 +66,7 @@ final class ForgedGossipIT {
                                             "raft_id",
                                             "invented",
                                             "cluster_id",
-                                            facts.get("cluster_id"),
+                                            metadata.get("cluster_id"),
                                             "heap",
                                             "1 full")));
 
@@ -109,7 +110,7 @@ final class ForgedGossipIT {
             String nodeId,
             int gossipPort,
             long incarnation,
-            Map<String, String> facts) {
+            Map<String, String> metadata) {
         var fields =
                 new HashMap<String, Object>(
                         Map.of(
@@ -129,8 +130,8 @@ final class ForgedGossipIT {
                 Map.of(
                         "Tags",
                         Map.of("dc", "dc1"),
-                        "Facts",
-                        facts,
+                        "Metadata",
+                        metadata,
                         "Via",
                         UUID.randomUUID(),
                         "Incarnation",

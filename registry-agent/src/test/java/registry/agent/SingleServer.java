@@ -80,6 +80,6 @@ public final class SingleServer implements AutoCloseable {
         public void onChange(Runnable listener) {}
 
         @Override
-        public void publish(SortedMap<String, String> facts) {}
+        public void publish(SortedMap<String, String> metadata) {}
     }
 }

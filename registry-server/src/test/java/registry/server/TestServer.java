@@ -88,7 +88,7 @@ public final class TestServer implements AutoCloseable {
                 int rpcPort,
                 State state,
                 String id,
-                Map<String, String> facts) {
+                Map<String, String> metadata) {
             List<Runnable> toNotify;
             synchronized (this) {
                 peers.put(
@@ -101,14 +101,14 @@ public final class TestServer implements AutoCloseable {
                                 rpcPort,
                                 state,
                                 new TreeMap<>(),
-                                new TreeMap<>(facts)));
+                                new TreeMap<>(metadata)));
                 toNotify = List.copyOf(listeners);
             }
             toNotify.forEach(Runnable::run);
         }
 
         @Override
-        public void publish(SortedMap<String, String> facts) {}
+        public void publish(SortedMap<String, String> metadata) {}
 
         public synchronized void forget(String name) {
             peers.remove(name);

@@ -63,9 +63,9 @@ import registry.common.task.Loop;
  * {@link GossipChannel}.
  *
  * <p>No members are known before {@link #open} is called. Callers can add listeners and publish
- * facts (this node's gossiped metadata) before then, and both take effect when gossip starts.
- * Operations that involve other members, such as {@link #join} and {@link #leave}, block until
- * {@code open} has finished.
+ * this node's metadata before then, and both take effect when gossip starts. Operations that
+ * involve other members, such as {@link #join} and {@link #leave}, block until {@code open} has
+ * finished.
  */
 public final class GossipMembership implements Membership {
     private static final Logger log = LoggerFactory.getLogger(GossipMembership.class);
@@ -429,7 +429,7 @@ public final class GossipMembership implements Membership {
     }
 
     private ProbeResult respondToProbe(IdentityProbe.Identity expected) {
-        String tokenDigest = localRecord().peer().facts().getOrDefault(NODE_TOKEN, "");
+        String tokenDigest = localRecord().peer().metadata().getOrDefault(NODE_TOKEN, "");
         if (!expected.matches(identityInThisCluster(config.nodeId(), tokenDigest))) {
             return ProbeResult.NOT_FOUND;
         }
@@ -458,8 +458,8 @@ public final class GossipMembership implements Membership {
     }
 
     @Override
-    public void publish(SortedMap<String, String> facts) {
-        protocol.accept(new ProtocolEvent.Publish(facts));
+    public void publish(SortedMap<String, String> metadata) {
+        protocol.accept(new ProtocolEvent.Publish(metadata));
     }
 
     @Override

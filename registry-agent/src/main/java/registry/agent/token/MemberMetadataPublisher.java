@@ -10,17 +10,16 @@ import registry.rpc.membership.MembershipView;
 import registry.server.acl.StateTokenResolver;
 
 /**
- * A {@link MembershipView} decorator that adds this agent's metadata to the published facts. Facts
- * are the key-value pairs that a member shares with other members through gossip.
+ * A {@link MembershipView} decorator that adds this agent's own entries to the gossiped metadata.
  */
 public final class MemberMetadataPublisher implements MembershipView {
     private final MembershipView members;
 
     @GuardedBy("this")
-    private final SortedMap<String, String> agentFacts = new TreeMap<>();
+    private final SortedMap<String, String> agentMetadata = new TreeMap<>();
 
     @GuardedBy("this")
-    private SortedMap<String, String> callerFacts = new TreeMap<>();
+    private SortedMap<String, String> callerMetadata = new TreeMap<>();
 
     /**
      * Creates a publisher that adds the digest of {@code secret} to this node's gossiped metadata.
@@ -29,7 +28,7 @@ public final class MemberMetadataPublisher implements MembershipView {
      */
     public MemberMetadataPublisher(MembershipView members, String secret) {
         this.members = members;
-        agentFacts.put(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret));
+        agentMetadata.put(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest(secret));
     }
 
     @Override
@@ -58,10 +57,10 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     @Override
-    public synchronized void publish(SortedMap<String, String> facts) {
-        callerFacts = facts;
-        var all = new TreeMap<>(facts);
-        all.putAll(agentFacts);
+    public synchronized void publish(SortedMap<String, String> metadata) {
+        callerMetadata = metadata;
+        var all = new TreeMap<>(metadata);
+        all.putAll(agentMetadata);
         members.publish(all);
     }
 
@@ -69,23 +68,23 @@ public final class MemberMetadataPublisher implements MembershipView {
      * Adds the given key-value pairs to this agent's gossip metadata, replacing the values of
      * existing keys. Then publishes all of the metadata.
      */
-    public synchronized void announce(Map<String, String> facts) {
-        agentFacts.putAll(facts);
-        publish(callerFacts);
+    public synchronized void announce(Map<String, String> metadata) {
+        agentMetadata.putAll(metadata);
+        publish(callerMetadata);
     }
 
     /**
      * Replaces the entries of this node's gossiped metadata whose keys start with {@code prefix},
-     * and publishes the result. Only the first four entries of {@code facts} are used. Their keys
-     * and values are truncated to 200 characters, and the prefix is prepended to each key.
+     * and publishes the result. Only the first four entries of {@code metadata} are used. Their
+     * keys and values are truncated to 200 characters, and the prefix is prepended to each key.
      */
-    public synchronized void announce(String prefix, Map<String, String> facts) {
-        agentFacts.keySet().removeIf(fact -> fact.startsWith(prefix));
-        for (var fact : facts.entrySet().stream().limit(4).toList()) {
-            agentFacts.put(
-                    prefix + "%.200s".formatted(fact.getKey()),
-                    "%.200s".formatted(fact.getValue()));
+    public synchronized void announce(String prefix, Map<String, String> metadata) {
+        agentMetadata.keySet().removeIf(key -> key.startsWith(prefix));
+        for (var entry : metadata.entrySet().stream().limit(4).toList()) {
+            agentMetadata.put(
+                    prefix + "%.200s".formatted(entry.getKey()),
+                    "%.200s".formatted(entry.getValue()));
         }
-        publish(callerFacts);
+        publish(callerMetadata);
     }
 }

@@ -200,7 +200,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void propagatesFactsAndEventsAfterManualJoin() throws IOException {
+    void propagatesMetadataAndEventsAfterManualJoin() throws IOException {
         int first = freePort();
         try (var n1 = start(node("n1", first));
                 var n2 = start(node("n2", freePort()))) {
@@ -211,13 +211,13 @@ class GossipMembershipTest {
                     assertThat(n2.all())
                             .filteredOn(peer -> peer.name().equals("n1"))
                             .singleElement()
-                            .returns("one", peer -> peer.facts().get("raft_id")));
+                            .returns("one", peer -> peer.metadata().get("raft_id")));
             n2.publish(new TreeMap<>(Map.of("raft_id", "two")));
             await().untilAsserted(() ->
                     assertThat(n1.all())
                             .filteredOn(peer -> peer.name().equals("n2"))
                             .singleElement()
-                            .returns("two", peer -> peer.facts().get("raft_id")));
+                            .returns("two", peer -> peer.metadata().get("raft_id")));
             assertThat(n1.members().getLast().tags()).doesNotContainKey("raft_id");
 
             n1.fire(new UserEvent("e1", "deploy", new byte[] {1}, "", "", "", 1, 0));
@@ -234,7 +234,7 @@ class GossipMembershipTest {
      * and publish its gossip metadata before the port is open. This test forces that order.
      */
     @Test
-    void keepsFactsAndListenersAddedBeforeOpen() throws Exception {
+    void keepsMetadataAndListenersAddedBeforeOpen() throws Exception {
         var changes = new AtomicInteger();
         try (var membership = TestNode.prepare(node("n1", freePort()))) {
             membership.onChange(changes::incrementAndGet);
@@ -246,7 +246,8 @@ class GossipMembershipTest {
             await().untilAsserted(() -> {
                 assertThat(membership.all())
                         .singleElement()
-                        .satisfies(self -> assertThat(self.facts()).containsEntry("raft_id", "r1"));
+                        .satisfies(
+                                self -> assertThat(self.metadata()).containsEntry("raft_id", "r1"));
                 assertThat(changes.get()).isPositive();
             });
         }

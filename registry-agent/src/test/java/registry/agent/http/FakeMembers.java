@@ -87,7 +87,7 @@ final class FakeMembers implements Membership {
     public void onChange(Runnable listener) {}
 
     @Override
-    public void publish(SortedMap<String, String> facts) {}
+    public void publish(SortedMap<String, String> metadata) {}
 
     @Override
     public void onFatal(Consumer<String> listener) {}

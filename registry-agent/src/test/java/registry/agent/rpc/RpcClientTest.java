@@ -92,7 +92,7 @@ class RpcClientTest {
         }
 
         @Override
-        public void publish(SortedMap<String, String> facts) {}
+        public void publish(SortedMap<String, String> metadata) {}
     }
 
     /** A fake server that keeps blocking queries pending until the test completes them. */

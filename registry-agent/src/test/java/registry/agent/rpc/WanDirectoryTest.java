@@ -190,7 +190,7 @@ class WanDirectoryTest {
                     public void onChange(Runnable listener) {}
 
                     @Override
-                    public void publish(SortedMap<String, String> facts) {}
+                    public void publish(SortedMap<String, String> metadata) {}
                 };
         RpcClient client = closeLater(new RpcClient(members, transport, "c1"));
         await().until(() -> !client.leader().isEmpty());

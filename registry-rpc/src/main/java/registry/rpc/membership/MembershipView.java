@@ -54,7 +54,7 @@ public interface MembershipView {
      *
      * @param rpcPort the server's RPC port, or 0 for a client agent
      * @param tags the tags that {@code /v1/agent/members} reports
-     * @param facts the internal metadata that members exchange, such as {@code cluster_id}
+     * @param metadata the internal metadata that members exchange, such as {@code cluster_id}
      */
     record Peer(
             String id,
@@ -64,10 +64,10 @@ public interface MembershipView {
             int rpcPort,
             State state,
             SortedMap<String, String> tags,
-            SortedMap<String, String> facts) {
+            SortedMap<String, String> metadata) {
         /** Returns the ID of the member's cluster, or an empty string if it has none yet. */
         public String clusterId() {
-            return facts.getOrDefault(CLUSTER_ID, "");
+            return metadata.getOrDefault(CLUSTER_ID, "");
         }
     }
 
@@ -142,5 +142,5 @@ public interface MembershipView {
      * Publishes metadata about this node to all members, replacing the metadata of the previous
      * call. Does not block.
      */
-    void publish(SortedMap<String, String> facts);
+    void publish(SortedMap<String, String> metadata);
 }

@@ -133,7 +133,8 @@ public final class AclFeature implements Feature {
                                 .filter(peer -> peer.state() != MembershipView.State.LEFT)
                                 .filter(peer ->
                                         digest.equals(
-                                                peer.facts().get(StateTokenResolver.NODE_FACT)))
+                                                peer.metadata()
+                                                        .get(StateTokenResolver.NODE_METADATA_KEY)))
                                 .map(peer ->
                                         new StateTokenResolver.Claim(
                                                 peer.name(),

@@ -43,7 +43,7 @@ public final class NodeTokenBinder {
     public Duration run(long term) {
         State state = store.current();
         for (MembershipView.Peer member : members.all()) {
-            String digest = member.facts().get(StateTokenResolver.NODE_FACT);
+            String digest = member.metadata().get(StateTokenResolver.NODE_METADATA_KEY);
             // The digest is null if the agent has just started and has not announced it yet.
             if (digest != null
                     && member.state() == MembershipView.State.ALIVE

@@ -28,7 +28,7 @@ import registry.server.state.State;
  */
 public final class StateTokenResolver implements TokenResolver {
     /** The gossip metadata key under which a member announces the digest of its node token. */
-    public static final String NODE_FACT = MembershipView.NODE_TOKEN;
+    public static final String NODE_METADATA_KEY = MembershipView.NODE_TOKEN;
 
     private static final int MAX_CACHE_SIZE = 10_000;
 

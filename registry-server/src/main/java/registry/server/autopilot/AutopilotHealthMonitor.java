@@ -111,7 +111,7 @@ public final class AutopilotHealthMonitor {
                 leader != null
                         && member != null
                         && member.state() == MembershipView.State.ALIVE
-                        && !member.facts().containsKey(MembershipView.DISK_STALLED)
+                        && !member.metadata().containsKey(MembershipView.DISK_STALLED)
                         && (peer.leader()
                                 || follower.responsive()
                                         && follower.lastContactMillis()

@@ -338,19 +338,19 @@ final class ClusterDriver implements AutoCloseable {
     /** Makes a view visible to requests, to JRaft and, through the status and gossip, to others. */
     private void publish(ClusterView current) {
         view = current;
-        SortedMap<String, String> facts = new TreeMap<>();
-        facts.put(MembershipView.CLUSTER_ID, current.raft() == null ? "" : current.clusterId());
+        SortedMap<String, String> metadata = new TreeMap<>();
+        metadata.put(MembershipView.CLUSTER_ID, current.raft() == null ? "" : current.clusterId());
         if (current.local().resources().diskStalled()) {
-            facts.put(
+            metadata.put(
                     MembershipView.DISK_STALLED,
                     "writes to the data directory are stalled; check the disk");
             if (!published.containsKey(MembershipView.DISK_STALLED)) {
                 log.warn("disk write is stalled: data_dir={}", config.dataDir());
             }
         }
-        if (!facts.equals(published)) {
-            members.publish(facts);
-            published = facts;
+        if (!metadata.equals(published)) {
+            members.publish(metadata);
+            published = metadata;
         }
         JraftNode node = raft;
         ClusterView.RaftState state = current.raft();

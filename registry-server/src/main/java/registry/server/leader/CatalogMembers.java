@@ -159,7 +159,8 @@ public final class CatalogMembers implements MembershipView {
                 && catalog.index(IndexKeys.awaited(node.node())) == 0
                 && (hasOtherId
                         || bound != null
-                                && !bound.equals(member.facts().getOrDefault(NODE_TOKEN, bound)));
+                                && !bound.equals(
+                                        member.metadata().getOrDefault(NODE_TOKEN, bound)));
     }
 
     private static boolean hasAgent(StateView catalog, Node node) {
@@ -209,7 +210,7 @@ public final class CatalogMembers implements MembershipView {
                 member.rpcPort(),
                 state,
                 member.tags(),
-                member.facts());
+                member.metadata());
     }
 
     @Override
@@ -223,7 +224,7 @@ public final class CatalogMembers implements MembershipView {
     }
 
     @Override
-    public void publish(SortedMap<String, String> facts) {
-        gossip.publish(facts);
+    public void publish(SortedMap<String, String> metadata) {
+        gossip.publish(metadata);
     }
 }

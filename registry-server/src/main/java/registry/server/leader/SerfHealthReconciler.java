@@ -363,7 +363,8 @@ public final class SerfHealthReconciler {
         }
         String node = sameId.node();
         String bound = AclTables.boundTo(state, node);
-        if (bound != null && !bound.equals(member.facts().get(StateTokenResolver.NODE_FACT))) {
+        if (bound != null
+                && !bound.equals(member.metadata().get(StateTokenResolver.NODE_METADATA_KEY))) {
             throw ApiException.rejected(
                     "node ID %s already belongs to node %s, which is bound to a different "
                             + "agent's token. If the node was renamed, deregister its old name "

@@ -62,12 +62,12 @@ class NodeTokenBinderTest {
                 node,
                 id,
                 MembershipView.State.ALIVE,
-                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret)));
+                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest(secret)));
     }
 
     private void member(
-            String node, String id, MembershipView.State state, Map<String, String> facts) {
-        test.members.put(node, "10.0.0.1", 0, state, id, facts);
+            String node, String id, MembershipView.State state, Map<String, String> metadata) {
+        test.members.put(node, "10.0.0.1", 0, state, id, metadata);
     }
 
     private State state() {
@@ -129,7 +129,7 @@ class NodeTokenBinderTest {
                 "db",
                 ANOTHER,
                 state,
-                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("forged")));
+                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
         awaitReconciliation();
 
         assertThatThrownBy(() -> writes("forged", "db"))
@@ -146,7 +146,7 @@ class NodeTokenBinderTest {
                 "db",
                 ANOTHER,
                 state,
-                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("forged")));
+                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
         awaitReconciliation();
 
         assertThatThrownBy(() -> writes("forged", "db"))
@@ -185,7 +185,7 @@ class NodeTokenBinderTest {
                 0,
                 MembershipView.State.ALIVE,
                 WEB,
-                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("first")));
+                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("first")));
         await().until(() -> {
             test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
             return serfHealth("web").equals(HealthCheck.CRITICAL);
@@ -226,7 +226,7 @@ class NodeTokenBinderTest {
                 0,
                 MembershipView.State.ALIVE,
                 id,
-                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("second")));
+                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("second")));
         await().until(() -> {
             test.nanos.addAndGet(Duration.ofSeconds(10).toNanos());
             return test.members.probes("web") > 2;
@@ -327,9 +327,9 @@ class NodeTokenBinderTest {
     void rejectsTokenImmediatelyAfterAgentLeaves() {
         assertThat(writes("first", "web")).isTrue();
 
-        Map<String, String> facts =
-                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("first"));
-        member("web", WEB, MembershipView.State.LEFT, facts);
+        Map<String, String> metadata =
+                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("first"));
+        member("web", WEB, MembershipView.State.LEFT, metadata);
 
         assertThatThrownBy(() -> writes("first", "web")).hasMessage("ACL not found");
     }

@@ -56,8 +56,8 @@ record SimulatedGossip(IdentitySimulation world) {
     }
 
     private static Peer record(SimulatedHost host) {
-        var facts = new TreeMap<String, String>();
-        facts.put(MembershipView.CLUSTER_ID, host.clusterId());
+        var metadata = new TreeMap<String, String>();
+        metadata.put(MembershipView.CLUSTER_ID, host.clusterId());
         return new Peer(
                 host.nodeId,
                 host.name,
@@ -66,7 +66,7 @@ record SimulatedGossip(IdentitySimulation world) {
                 RPC_PORT,
                 State.ALIVE,
                 NO_TAGS,
-                facts);
+                metadata);
     }
 
     private static String ip(String address) {
@@ -103,7 +103,7 @@ record SimulatedGossip(IdentitySimulation world) {
                                 RPC_PORT,
                                 State.FAILED,
                                 NO_TAGS,
-                                old.facts()));
+                                old.metadata()));
                 hasChanged = true;
             }
         }

@@ -15,7 +15,7 @@ import registry.rpc.membership.MembershipView;
  * others.
  */
 final class FakeGossip {
-    private record MemberEntry(MembershipView.State state, SortedMap<String, String> facts) {}
+    private record MemberEntry(MembershipView.State state, SortedMap<String, String> metadata) {}
 
     private final Map<String, MemberEntry> entries = new ConcurrentHashMap<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
@@ -25,7 +25,7 @@ final class FakeGossip {
         entries.compute(
                 server,
                 (name, last) ->
-                        new MemberEntry(state, last == null ? new TreeMap<>() : last.facts));
+                        new MemberEntry(state, last == null ? new TreeMap<>() : last.metadata));
         notifyListeners();
     }
 
@@ -64,7 +64,7 @@ final class FakeGossip {
                                     ports.applyAsInt(name),
                                     entry.state,
                                     new TreeMap<>(),
-                                    entry.facts)));
+                                    entry.metadata)));
             return peers;
         }
 
@@ -74,12 +74,13 @@ final class FakeGossip {
         }
 
         @Override
-        public void publish(SortedMap<String, String> facts) {
+        public void publish(SortedMap<String, String> metadata) {
             entries.compute(
                     self,
                     (name, last) ->
                             new MemberEntry(
-                                    last == null ? State.ALIVE : last.state, new TreeMap<>(facts)));
+                                    last == null ? State.ALIVE : last.state,
+                                    new TreeMap<>(metadata)));
             notifyListeners();
         }
     }

@@ -68,7 +68,7 @@ final class MemberEntry {
                         member.server(),
                         member.rpcPort(),
                         member.tags(),
-                        member.facts());
+                        member.metadata());
         return new long[] {content, process, member.incarnation(), member.version(), state};
     }
 }

@@ -20,7 +20,8 @@ import registry.rpc.membership.MembershipView.State;
  * The gossiped description and state of one member, in its JSON wire format. Each member creates
  * its own record. Other members may change the record's state, for example to FAILED.
  *
- * @param facts key-value metadata for other members. It is not shown in {@code /v1/agent/members}.
+ * @param metadata key-value metadata for other members. It is not shown in {@code
+ *     /v1/agent/members}.
  * @param process the random ID of the agent process, which changes on every restart
  * @param incarnation the number that decides between two records with the same name. The higher
  *     incarnation wins. The initial value is normally the process's start time in milliseconds. The
@@ -38,7 +39,7 @@ public record MemberRecord(
         boolean server,
         int rpcPort,
         SortedMap<String, String> tags,
-        SortedMap<String, String> facts,
+        SortedMap<String, String> metadata,
         @JsonProperty("Via") UUID process,
         long incarnation,
         long version,
@@ -102,7 +103,7 @@ public record MemberRecord(
      * other members mark the record as failed or left.
      */
     int maxJsonBytes() {
-        var marked = new TreeMap<>(facts);
+        var marked = new TreeMap<>(metadata);
         marked.putIfAbsent(PRUNED, "1");
         marked.putIfAbsent(MembershipView.AGENT_STOPPED, "1");
         return Json.write(
@@ -120,7 +121,7 @@ public record MemberRecord(
      * now}. The version is unchanged.
      */
     public MemberRecord withState(State next, long now) {
-        return with(facts, incarnation, version, next, now);
+        return with(metadata, incarnation, version, next, now);
     }
 
     /**
@@ -137,13 +138,13 @@ public record MemberRecord(
     }
 
     public boolean isPruned() {
-        return facts.containsKey(PRUNED);
+        return metadata.containsKey(PRUNED);
     }
 
-    private MemberRecord withMarker(String fact) {
-        var newFacts = new TreeMap<>(facts);
-        newFacts.put(fact, "1");
-        return with(newFacts, incarnation, version, state, since);
+    private MemberRecord withMarker(String key) {
+        var newMetadata = new TreeMap<>(metadata);
+        newMetadata.put(key, "1");
+        return with(newMetadata, incarnation, version, state, since);
     }
 
     /**
@@ -154,7 +155,7 @@ public record MemberRecord(
      */
     MemberRecord asReplacementOf(MemberRecord replaced) {
         return replaced.incarnation == incarnation && replaced.version > version
-                ? with(facts, incarnation, replaced.version, state, since)
+                ? with(metadata, incarnation, replaced.version, state, since)
                 : this;
     }
 
@@ -213,7 +214,7 @@ public record MemberRecord(
 
     /** Returns a copy with new values for the fields that can change while the process runs. */
     public MemberRecord with(
-            SortedMap<String, String> facts,
+            SortedMap<String, String> metadata,
             long incarnation,
             long version,
             State state,
@@ -226,7 +227,7 @@ public record MemberRecord(
                 server,
                 rpcPort,
                 tags,
-                facts,
+                metadata,
                 process,
                 incarnation,
                 version,
@@ -236,7 +237,7 @@ public record MemberRecord(
 
     /** Converts this record to a {@code Peer}, the type that other packages use for a member. */
     public Peer peer() {
-        return new Peer(id, name, address, server, rpcPort, state, tags, facts);
+        return new Peer(id, name, address, server, rpcPort, state, tags, metadata);
     }
 
     /**

@@ -77,13 +77,13 @@ final class LocalNode {
      * announce.
      */
     MemberRecord nextVersion() {
-        change(record.facts(), record.incarnation(), record.version() + 1);
+        change(record.metadata(), record.incarnation(), record.version() + 1);
         record = record.withState(record.state(), clock.wall());
         return record;
     }
 
-    private void change(SortedMap<String, String> facts, long incarnation, long version) {
-        record = record.with(facts, incarnation, version, record.state(), record.since());
+    private void change(SortedMap<String, String> metadata, long incarnation, long version) {
+        record = record.with(metadata, incarnation, version, record.state(), record.since());
     }
 
     /** Returns whether the agent's startup has not completed yet. */
@@ -99,8 +99,8 @@ final class LocalNode {
         record = record.withState(State.LEAVING, record.since());
     }
 
-    void publish(SortedMap<String, String> facts) {
-        change(new TreeMap<>(facts), record.incarnation(), record.version());
+    void publish(SortedMap<String, String> metadata) {
+        change(new TreeMap<>(metadata), record.incarnation(), record.version());
     }
 
     /**
@@ -129,7 +129,7 @@ final class LocalNode {
         if (!update.hasSameIdentity(record)
                 || update.incarnation() > record.incarnation()
                 || update.version() > record.version()) {
-            change(record.facts(), update.incarnation() + 1, record.version());
+            change(record.metadata(), update.incarnation() + 1, record.version());
             return true;
         }
         // An older version needs no refutation, because the local record supersedes it. Refute the

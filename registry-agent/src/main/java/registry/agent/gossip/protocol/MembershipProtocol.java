@@ -177,8 +177,8 @@ public class MembershipProtocol {
             case ProtocolEvent.ConnectFailed failure -> onConnectFailed(failure);
             case ProtocolEvent.Broadcast broadcast ->
                     dissemination.broadcast(node.id(), broadcast.message());
-            case ProtocolEvent.Publish facts -> {
-                node.publish(facts.facts());
+            case ProtocolEvent.Publish metadata -> {
+                node.publish(metadata.metadata());
                 announce();
             }
             case ProtocolEvent.Leave leave -> leave();

@@ -63,7 +63,7 @@ public sealed interface ProtocolEvent {
     /** A request to broadcast a user event or a keyring operation to all members. */
     record Broadcast(GossipMessage message) implements ProtocolEvent {}
 
-    record Publish(SortedMap<String, String> facts) implements ProtocolEvent {}
+    record Publish(SortedMap<String, String> metadata) implements ProtocolEvent {}
 
     /** A request from a test to mark a member as failed without waiting for the timeout. */
     record Fail(String name) implements ProtocolEvent {}

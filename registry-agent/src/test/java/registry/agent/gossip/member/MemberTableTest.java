@@ -79,7 +79,7 @@ class MemberTableTest {
     @Test
     void rejectsOversizedRecord() {
         MemberRecord record = record(1, State.ALIVE, 5);
-        record.facts().put("a", "x".repeat(MemberTable.MAX_RECORD_BYTES));
+        record.metadata().put("a", "x".repeat(MemberTable.MAX_RECORD_BYTES));
         assertThat(table.merge(record, 10)).isFalse();
     }
 
@@ -108,7 +108,7 @@ class MemberTableTest {
 
     private static MemberRecord padded(String name) {
         MemberRecord record = TestRecords.member(name, "10.0.0.2", 8301);
-        record.facts().put("padding", "x".repeat(15_000));
+        record.metadata().put("padding", "x".repeat(15_000));
         return record;
     }
 

@@ -42,13 +42,13 @@ class ForgedRecordsTest {
                         Map.of("RpcPort", 9),
                         Map.of("Address", "10.6.6.6"),
                         Map.of("Server", false),
-                        Map.of("Facts", Map.of("heap", "1 full")),
+                        Map.of("Metadata", Map.of("heap", "1 full")),
                         Map.of("State", "LEAVING"),
                         Map.of("State", "LEFT"),
                         Map.of("Via", other, "Address", "10.6.6.6"),
                         Map.of("Via", other, "State", "LEFT"),
                         Map.of("Via", other, "Name", "renamed"),
-                        Map.of("Via", other, "Facts", Map.of("heap", "1 full")),
+                        Map.of("Via", other, "Metadata", Map.of("heap", "1 full")),
                         Map.of("Name", "renamed"));
         List<Map<String, Object>> counters =
                 List.of(

@@ -84,7 +84,7 @@ class MembershipProtocolTest {
         List<Long> versions = new ArrayList<>();
         for (int i = 2; i < 102; i++) {
             MemberRecord other = member("n" + i, 8300 + i);
-            MemberRecord dead = self.with(self.facts(), 1, 1, State.FAILED, 0);
+            MemberRecord dead = self.with(self.metadata(), 1, 1, State.FAILED, 0);
             var report = GossipMessage.of(other, 2, List.of(dead));
             for (ProtocolAction output :
                     protocol.step(10 * i, new ProtocolEvent.Message(other.process(), report))) {
@@ -113,7 +113,7 @@ class MembershipProtocolTest {
         Set<UUID> watched = Neighbors.of(self.process(), others).all().keySet();
         MemberRecord suspect =
                 others.stream().filter(o -> !watched.contains(o.process())).findFirst().get();
-        MemberRecord refutation = suspect.with(suspect.facts(), 1, 1, State.ALIVE, 0);
+        MemberRecord refutation = suspect.with(suspect.metadata(), 1, 1, State.ALIVE, 0);
         MembershipProtocol protocol = protocol(self);
         UUID from = watched.iterator().next();
         protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, others)));

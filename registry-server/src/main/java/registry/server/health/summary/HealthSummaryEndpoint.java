@@ -178,7 +178,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         Set<String> unreachableHosts =
                 all.stream()
                         .filter(member -> member.state() == MembershipView.State.FAILED)
-                        .filter(member -> !member.facts().containsKey(MembershipView.AGENT_STOPPED))
+                        .filter(member ->
+                                !member.metadata().containsKey(MembershipView.AGENT_STOPPED))
                         .map(MembershipView.Peer::name)
                         .collect(Collectors.toSet());
         List<Finding> problems = new ArrayList<>(otherProblems.get());

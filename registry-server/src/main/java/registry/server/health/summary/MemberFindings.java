@@ -51,10 +51,10 @@ final class MemberFindings {
 
     private static List<Finding> certificates(List<Peer> alive, Authorizer caller, Instant now) {
         List<Finding> problems = new ArrayList<>();
-        for (String fact : List.of(MembershipView.CERTIFICATE, MembershipView.CA_CERTIFICATE)) {
+        for (String key : List.of(MembershipView.CERTIFICATE, MembershipView.CA_CERTIFICATE)) {
             alive.stream()
                     .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
-                    .flatMap(each -> expiry(each, fact))
+                    .flatMap(each -> expiry(each, key))
                     .filter(each -> !each.warnAt().isAfter(now))
                     .sorted(Comparator.comparing(Expiry::expiresAt))
                     .collect(Collectors.partitioningBy(each -> each.expiresAt().isAfter(now)))
@@ -62,7 +62,7 @@ final class MemberFindings {
                         if (!expiring.isEmpty()) {
                             problems.add(
                                     certificates(
-                                            fact.equals(MembershipView.CA_CERTIFICATE),
+                                            key.equals(MembershipView.CA_CERTIFICATE),
                                             valid,
                                             expiring));
                         }
@@ -83,8 +83,8 @@ final class MemberFindings {
      * Parses a certificate's validity period, which a member publishes in the form START/END.
      * Returns an empty stream if the period is missing or contains an invalid time.
      */
-    private static Stream<Expiry> expiry(Peer member, String fact) {
-        String[] times = member.facts().getOrDefault(fact, "").split("/", 2);
+    private static Stream<Expiry> expiry(Peer member, String key) {
+        String[] times = member.metadata().getOrDefault(key, "").split("/", 2);
         try {
             Instant expiresAt = Instant.parse(times[times.length - 1]);
             Duration tenthOfLifetime =
@@ -103,15 +103,15 @@ final class MemberFindings {
         List<Finding> problems = new ArrayList<>();
         Map<List<String>, List<String>> nodesByFailure = new LinkedHashMap<>();
         for (Peer member : alive) {
-            member.facts()
-                    .forEach((fact, reason) -> {
+            member.metadata()
+                    .forEach((key, reason) -> {
                         String service =
-                                fact.replaceFirst("^" + MembershipView.REJECTED_SERVICE_PREFIX, "");
+                                key.replaceFirst("^" + MembershipView.REJECTED_SERVICE_PREFIX, "");
                         Permission needed =
                                 service.isEmpty()
                                         ? Permission.read(Resource.NODE, member.name())
                                         : Permission.read(Resource.SERVICE, service);
-                        if (fact.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
+                        if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
                                 && caller.allows(needed)) {
                             nodesByFailure
                                     .computeIfAbsent(
@@ -139,9 +139,9 @@ final class MemberFindings {
                                 || each.state() == MembershipView.State.FAILED)
                 .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
                 .flatMap(each ->
-                        each.facts().entrySet().stream()
-                                .filter(fact -> fact.getKey().startsWith(MembershipView.WARNING))
-                                .map(fact -> each.name() + ": " + fact.getValue())
+                        each.metadata().entrySet().stream()
+                                .filter(entry -> entry.getKey().startsWith(MembershipView.WARNING))
+                                .map(entry -> each.name() + ": " + entry.getValue())
                                 .map(message ->
                                         Finding.of(
                                                 State.DEGRADED,

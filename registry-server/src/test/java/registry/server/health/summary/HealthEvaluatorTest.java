@@ -441,8 +441,8 @@ class HealthEvaluatorTest {
                                 problem == null ? "" : problem,
                                 Instant.now().minusSeconds(reportAgeSeconds));
         if (member != null) {
-            Map<String, String> facts = member.equals("ended") ? Map.of("ended", "1") : Map.of();
-            test.members.put("lb", "10.0.0.9", 0, MembershipView.State.FAILED, "id-9", facts);
+            Map<String, String> metadata = member.equals("ended") ? Map.of("ended", "1") : Map.of();
+            test.members.put("lb", "10.0.0.9", 0, MembershipView.State.FAILED, "id-9", metadata);
         }
         test.put("registry-haproxy/lb/x", report);
         List<Finding> found =
