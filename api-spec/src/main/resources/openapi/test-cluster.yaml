@@ -13,7 +13,7 @@ info:
     time. A command that times out is not undone. The request's `Content-Type` is ignored.
 
     The cluster has *recovered* when every running agent lists the running agents of its group as alive. In addition,
-    the agents in the leader's group can read from the leader, their `serfHealth` checks pass, and the servers among
+    the agents in the leader's group use that leader, their `serfHealth` checks pass, and the servers among
     them are voters. While a server is stopped, frozen or cut off, a command does not wait for an election.
 servers:
   - url: http://127.0.0.1:20001

@@ -47,13 +47,14 @@ record ClusterObserver(List<TestAgent> agents) {
     private boolean hasMajority(TestAgent leader) throws IOException, InterruptedException {
         List<String> voters =
                 leader.get("/v1/status/peers").valueStream().map(JsonNode::asText).toList();
-        int votes = 0;
+        int missingVotes = voters.size() / 2;
         for (TestAgent agent : reachableFrom(leader)) {
-            if (voters.contains(agent.address(Listener.RPC)) && follows(agent, leader)) {
-                votes++;
+            boolean isOtherVoter = agent != leader && voters.contains(agent.address(Listener.RPC));
+            if (missingVotes > 0 && isOtherVoter && follows(agent, leader)) {
+                missingVotes--;
             }
         }
-        return votes > voters.size() / 2;
+        return missingVotes == 0;
     }
 
     private static boolean follows(TestAgent agent, TestAgent leader) throws InterruptedException {
@@ -75,14 +76,17 @@ record ClusterObserver(List<TestAgent> agents) {
      *   <li>Every running agent has finished starting, and lists the agents it can reach as alive.
      *   <li>There is a leader. If a server is still stopped, frozen or cut off, a quorum may be
      *       impossible. Without a leader, the wait then ends here.
-     *   <li>The leader's agents can read from it, and their {@code serfHealth} checks pass.
+     *   <li>The agents on its side of the partition use it, and their {@code serfHealth} checks
+     *       pass.
      *   <li>Their catalog nodes and Raft peers belong to their current data directories.
      * </ol>
      *
      * @param expected the agents that must be running; the wait fails if one of them exits
-     * @param isFirstStart whether to skip the last step, because nothing can be outdated yet
+     * @param checksIdentities whether to run the last step, which is needed only after a fault
+     * @return the leader, if there is one
      */
-    void awaitRecovery(List<TestAgent> expected, boolean isFirstStart, Deadline deadline)
+    Optional<TestAgent> awaitRecovery(
+            List<TestAgent> expected, boolean checksIdentities, Deadline deadline)
             throws IOException, InterruptedException {
         for (TestAgent agent : expected) {
             agent.execute(Command.PING, "", deadline);
@@ -93,18 +97,19 @@ record ClusterObserver(List<TestAgent> agents) {
                 requireAliveMembers(agent);
             });
         }
-        deadline.await(() -> {
+        return deadline.retry(() -> {
             expected.forEach(TestAgent::requireAlive);
             Optional<TestAgent> leader = leader();
             if (leader.isEmpty()) {
                 boolean areAllConnected = reachableFrom(agents.getFirst()).containsAll(servers());
                 require(!areAllConnected, "the cluster has no leader");
-                return;
+                return leader;
             }
             requirePassingNodes(leader.get());
-            if (!isFirstStart) {
+            if (checksIdentities) {
                 requireCurrentIdentities(leader.get());
             }
+            return leader;
         });
     }
 
@@ -118,11 +123,10 @@ record ClusterObserver(List<TestAgent> agents) {
     private void requirePassingNodes(TestAgent leader) throws IOException, InterruptedException {
         List<TestAgent> group = reachableFrom(leader);
         for (TestAgent agent : group) {
-            require(
-                    !agent.isServer() || follows(agent, leader),
-                    "%s does not follow the leader %s",
-                    agent,
-                    leader);
+            if (agent.isServer() && agent != leader) {
+                require(follows(agent, leader), "%s does not follow the leader %s", agent, leader);
+                continue;
+            }
             List<String> passing = passingNodes(agent);
             for (TestAgent other : group) {
                 require(passing.contains(other.name()), "serfHealth of %s is not passing", other);

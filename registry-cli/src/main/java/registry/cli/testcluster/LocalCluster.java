@@ -15,7 +15,7 @@ import registry.common.client.UrlQuery;
 
 /**
  * The agents of a test cluster and the commands of the control API. Each command blocks until it
- * has taken effect; {@code test-cluster.yaml} defines what that means. The caller must not run two
+ * has taken effect; {@code test-cluster.yaml} has the exact conditions. The caller must not run two
  * commands that change the cluster concurrently.
  */
 final class LocalCluster {
@@ -37,8 +37,16 @@ final class LocalCluster {
         observer = new ClusterObserver(agents);
     }
 
-    void awaitFirstStart(Deadline deadline) throws IOException, InterruptedException {
-        observer.awaitRecovery(agents, true, deadline);
+    /** Waits until the new cluster is ready, and returns its leader. */
+    TestAgent awaitFirstStart(Deadline deadline) throws IOException, InterruptedException {
+        return awaitHealthy(false, deadline);
+    }
+
+    private TestAgent awaitHealthy(boolean hadFaults, Deadline deadline)
+            throws IOException, InterruptedException {
+        // The leader is missing only if a server has exited at the last moment.
+        TestAgent leader = observer.awaitRecovery(agents, hadFaults, deadline).orElse(null);
+        return leader == null ? awaitLeader(deadline) : leader;
     }
 
     TestAgent agent(String name) {
@@ -93,7 +101,7 @@ final class LocalCluster {
         for (TestAgent agent : stopped) {
             agent.spawn();
         }
-        observer.awaitRecovery(stopped, false, deadline);
+        observer.awaitRecovery(stopped, true, deadline);
     }
 
     void freeze(List<TestAgent> victims) throws IOException, InterruptedException {
@@ -104,7 +112,7 @@ final class LocalCluster {
     void thaw(List<TestAgent> frozen, Deadline deadline) throws IOException, InterruptedException {
         rejectState(frozen, State.STOPPED, "start it instead");
         signal(frozen, "CONT");
-        observer.awaitRecovery(frozen, false, deadline);
+        observer.awaitRecovery(frozen, true, deadline);
     }
 
     private static void signal(List<TestAgent> targets, String signal)
@@ -162,7 +170,7 @@ final class LocalCluster {
 
     void heal(Deadline deadline) throws IOException, InterruptedException {
         partition(List.of());
-        observer.awaitRecovery(inState(agents, State.RUNNING), false, deadline);
+        observer.awaitRecovery(inState(agents, State.RUNNING), true, deadline);
     }
 
     // Data
@@ -210,9 +218,13 @@ final class LocalCluster {
     }
 
     void reset(Deadline deadline) throws IOException, InterruptedException {
+        boolean hasFaults = !observer.reachableFrom(agents.getFirst()).equals(agents);
         partition(List.of());
         signal(inState(agents, State.FROZEN), "CONT");
-        start(agents, deadline);
+        for (TestAgent agent : agents) {
+            agent.spawn();
+        }
+        awaitHealthy(hasFaults, deadline);
         deadline.await(() -> {
             TestAgent leader = observer.requireLeader();
             new DataReset(agents, leader).run();

@@ -127,9 +127,8 @@ public final class TestClusterCommand {
         String secret = UUID.randomUUID().toString();
         new ControlApi(cluster, secret)
                 .listen(new InetSocketAddress(layout.listen(), layout.controlPort()));
-        var deadline = new Deadline(Deadline.DEFAULT_TIMEOUT);
-        cluster.awaitFirstStart(deadline);
-        var line = new TreeMap<>(cluster.description(cluster.awaitLeader(deadline).name()));
+        TestAgent leader = cluster.awaitFirstStart(new Deadline(Deadline.DEFAULT_TIMEOUT));
+        var line = new TreeMap<>(cluster.description(leader.name()));
         line.put("control", "http://" + layout.clientAddress(layout.controlPort()));
         line.put("secret", secret);
         terminal.println(new String(Json.write(line), UTF_8));
