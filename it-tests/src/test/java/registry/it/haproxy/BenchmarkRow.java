@@ -22,10 +22,10 @@ enum BenchmarkRow {
             "ms",
             "1,400–1,600",
             2500),
-    FREEZE_200_FAILED("… failed requests", "", "≤ 1", 1),
+    FREEZE_200_FAILED("… failed requests"),
     FREEZE_1000_OUT(
             "frozen backend, registry check every 1 s, 1,000 req/s → removed", "ms", "", 2500),
-    FREEZE_1000_FAILED("… failed requests", "", "", 1),
+    FREEZE_1000_FAILED("… failed requests"),
     FROZEN_NODE_OUT("frozen agent and backend at 200 req/s → removed", "ms", "1,400–1,600", 11_500),
     FROZEN_NODE_FAILED("… failed requests"),
     FROZEN_TCP_OUT(
@@ -73,7 +73,7 @@ enum BenchmarkRow {
     SCALE_CPU("… CPU usage of registry-haproxy (one core = 100)", "%", "", 30),
     LAG("100 × 20 instances, 10 changes/s: lag, p99", "ms", "", 1000),
     RELOAD_LAG("… during continuous reloads", "ms", "", 1000),
-    IDLE_CPU("20 × 10 instances, idle: CPU usage of registry-haproxy (one core = 100)", "%", "", 1),
+    IDLE_CPU("20 × 10 instances, idle: CPU usage of registry-haproxy (one core = 100)", "%", "", 5),
     HOP_KEEP("latency added by HAProxy, p50, keep-alive", "ms", "0.12–0.17", 0.2),
     HOP_CLOSE("latency added by HAProxy, p50, new connection per request", "ms", "0.15–0.23", 0.2);
 

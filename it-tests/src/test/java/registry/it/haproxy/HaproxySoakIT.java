@@ -238,17 +238,17 @@ final class HaproxySoakIT {
     private void awaitServing(String service) {
         // A subset with 0 percent is out of service unless the other subset is empty.
         List<EchoBackend> weighted =
-                instancesOf(service).stream()
-                        .filter(each ->
-                                !service.equals("shop")
-                                        || canaryPercent
-                                                != (canaries.contains(each.name()) ? 0 : 100))
-                        .toList();
+                instancesOf(service).stream().filter(each -> !hasZeroPercent(each)).toList();
         Set<Integer> ports =
                 (weighted.isEmpty() ? instancesOf(service) : weighted)
                         .stream().map(EchoBackend::port).collect(Collectors.toSet());
         HaproxyEnvironment.await(
                 () -> site.haproxy().servingPorts(backendOf(service)).equals(ports));
+    }
+
+    private boolean hasZeroPercent(EchoBackend backend) {
+        return backend.name().startsWith("shop-")
+                && canaryPercent == (canaries.contains(backend.name()) ? 0 : 100);
     }
 
     private void stopDepartedInstances() throws IOException {
@@ -285,6 +285,9 @@ final class HaproxySoakIT {
     }
 
     private void record(String action) {
+        instancesOf("shop").stream()
+                .filter(this::hasZeroPercent)
+                .forEach(backend -> audit.withholding(backend.name()));
         history.add(Instant.now() + " " + action);
         if (history.size() > 40) {
             history.remove();

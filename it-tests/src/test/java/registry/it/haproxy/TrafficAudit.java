@@ -39,6 +39,9 @@ final class TrafficAudit {
     /** The time at which the last socket of each killed instance was closed. */
     private final Map<String, Instant> kills = new ConcurrentHashMap<>();
 
+    /** The first and last time at which each instance was seen in a subset with 0 percent. */
+    private final Map<String, Period> withheld = new ConcurrentHashMap<>();
+
     private final Queue<Rename> renames = new ConcurrentLinkedQueue<>();
     private final Map<String, Long> counts = new ConcurrentSkipListMap<>();
     private final Queue<String> violations = new ConcurrentLinkedQueue<>();
@@ -47,6 +50,8 @@ final class TrafficAudit {
     private final Map<String, Instant> removalDeadlines = new ConcurrentHashMap<>();
 
     private volatile boolean restarting;
+
+    private record Period(Instant from, Instant to) {}
 
     private record Rename(String service, Instant from, Instant to) {}
 
@@ -98,6 +103,12 @@ final class TrafficAudit {
         Duration downtime = Duration.between(from, Instant.now());
         removalDeadlines.replaceAll((_, deadline) -> deadline.plus(downtime));
         restarting = false;
+    }
+
+    /** Records that an instance is, or is about to be, in a subset with 0 percent. */
+    void withholding(String instance) {
+        var now = new Period(Instant.now(), Instant.now());
+        withheld.merge(instance, now, (first, _) -> new Period(first.from(), now.to()));
     }
 
     void killing(String instance, Action kill) throws IOException {
@@ -164,7 +175,11 @@ final class TrafficAudit {
             return false;
         }
         Instant drainedBefore = Instant.now().minus(drain);
+        Period period = withheld.get(message.peer());
         return leftAt.getOrDefault(message.peer(), Instant.MAX).isBefore(drainedBefore)
+                || period != null
+                        && period.from().isBefore(drainedBefore)
+                        && period.to().plus(REMOVAL_MARGIN).isAfter(message.connected())
                 || renames.stream()
                         .anyMatch(rename ->
                                 rename.service().equals(message.service())

@@ -28,7 +28,9 @@ import registry.haproxy.runtime.Slot;
 final class ConfigWriter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ConfigWriter.class);
 
-    private static final Duration MIN_WRITE_INTERVAL = Duration.ofMillis(100);
+    // The interval between writes grows with their cost, so that large files do not occupy a core.
+    private static final long MIN_INTERVAL_NANOS = Duration.ofMillis(100).toNanos();
+    private static final long MAX_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
 
     /**
      * The number of state files to keep. Older files are kept because a reload in progress may have
@@ -60,6 +62,7 @@ final class ConfigWriter implements AutoCloseable {
 
     private final ConfigFile file;
     private final Path structureFile;
+    private final Clock clock;
     private final Loop loop;
 
     private volatile @Nullable Contents wanted;
@@ -73,6 +76,7 @@ final class ConfigWriter implements AutoCloseable {
         this.file = new ConfigFile(config.haproxy());
         this.structureFile = config.dataDir().resolve("structure.json");
         this.written = new Written(file.version(), null, null);
+        this.clock = clock;
         this.nextWriteAt = clock.nanos();
         this.loop = new Loop("config-writer", clock, this::step);
         loop.start();
@@ -110,7 +114,12 @@ final class ConfigWriter implements AutoCloseable {
         }
         try {
             if (flush()) {
-                nextWriteAt = now + MIN_WRITE_INTERVAL.toNanos();
+                nextWriteAt =
+                        now
+                                + Math.clamp(
+                                        5 * (clock.nanos() - now),
+                                        MIN_INTERVAL_NANOS,
+                                        MAX_INTERVAL_NANOS);
             }
             return Loop.UNTIL_WOKEN;
         } catch (IOException e) {

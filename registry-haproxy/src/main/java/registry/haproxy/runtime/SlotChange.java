@@ -77,6 +77,10 @@ public record SlotChange(String description, List<Command> commands) {
                 || !agentControlled && slot.isDraining() != desired.draining()) {
             commands.addAll(state(backend, slot, desired.draining() ? "drain" : "ready"));
         }
+        if (commands.isEmpty()) {
+            // Every pass gets here for nearly every server, so do not format a description.
+            return new SlotChange("", commands);
+        }
         String action = slot.isInService() ? "updated server" : "enabled server";
         String details =
                 " instance=%s weight=%d draining=%b"
