@@ -273,11 +273,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         if (server != null) {
             server.consensus().relinquishLeadership();
         }
-        try {
-            local.stopSync();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        local.stopSync();
         cluster.membership.leave();
         if (server != null) {
             server.consensus().awaitRemoval();

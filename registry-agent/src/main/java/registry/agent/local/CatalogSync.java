@@ -1,163 +1,136 @@
 package registry.agent.local;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
+import static registry.agent.local.LocalTables.NODE;
+
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.api.CatalogDeregistration;
-import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
-import registry.api.Node;
-import registry.api.NodeService;
-import registry.api.json.Json;
 import registry.common.limit.LogRateLimiter;
-import registry.rpc.ApiResponse;
-import registry.rpc.RpcRoute;
-import registry.rpc.ServerClient;
-import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
-import registry.server.catalog.CatalogEndpoint;
-import registry.server.health.HealthEndpoint;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
- * The anti-entropy process, which keeps this node's catalog entries equal to the local state.
- *
- * <p>The unit of synchronization is a <em>group</em>: a service with its checks, or the node-level
- * checks (see {@link LocalTables}). For each group, this class remembers the state that the servers
- * last acknowledged, and sends only the difference from the desired local state. One background
- * thread runs the following steps:
+ * The anti-entropy process, which keeps this node's catalog entries equal to the local state. It
+ * syncs one {@linkplain LocalTables group} at a time, and sends only what differs from its {@link
+ * CatalogCopy}.
  *
  * <ol>
- *   <li><b>Full sync.</b> Read this node's services and checks from the catalog and record them as
- *       acknowledged. Then push every group that exists locally or in the catalog, which also
- *       deregisters entries that the agent does not know. A full sync runs at startup and then
- *       every four minutes plus up to one minute of jitter. While the node is missing from the
- *       catalog, a full sync runs every second.
- *   <li><b>Watch.</b> Start blocking queries on the node's services and checks. If either query
- *       returns, schedule a full sync after a debounce delay, so that external changes to the
- *       catalog are reverted within seconds.
- *   <li><b>Partial sync.</b> Until the next full sync is due, push the groups that change locally,
- *       without reading the catalog.
- *   <li><b>Retry.</b> After a transient failure, such as a missing leader, wait one second and
- *       return to step 1. If the servers reject a group, for example because of ACLs, report the
- *       reason to the rejection listener, continue with the other groups, and return to step 1
- *       within 30 seconds.
+ *   <li><b>Push.</b> A group that changes locally becomes dirty. A dirty group is pushed when no
+ *       earlier push of the group, or of one of its check IDs, is in flight. An older state
+ *       therefore cannot overtake a newer one.
+ *   <li><b>Full sync.</b> Read the node's entries into the copy, and mark every group as dirty.
+ *       This also removes entries that the agent does not know. A full sync runs at startup, and
+ *       then every four to five minutes.
+ *   <li><b>Watch.</b> Blocking queries on the entries schedule a full sync, so that changes by
+ *       other clients are reverted within seconds.
+ *   <li><b>Retry.</b> A failed request schedules a full sync: after one second if the failure is
+ *       transient, and after 30 seconds if the servers have rejected the group.
  * </ol>
  *
- * <p>A change made through the HTTP API is pushed on the request thread by {@link #syncNow}, so
- * that it is normally in the catalog when the request returns.
- *
- * <p>This class is thread-safe. A per-group lock serializes the pushes of each group.
+ * <p>A {@link Loop} owns the state. Requests run on other threads, and their results return to the
+ * loop as events. The methods that are not private are thread-safe and do not block.
  */
 final class CatalogSync implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(CatalogSync.class);
 
-    /** The minimum interval between periodic full syncs. Jitter is added to spread the load. */
     private static final Duration FULL_SYNC_INTERVAL = Duration.ofMinutes(4);
-
     private static final Duration FULL_SYNC_JITTER = Duration.ofMinutes(1);
 
-    /**
-     * The delay before the next full sync if a sync has failed or the node is missing from the
-     * catalog. No backoff is needed, because the RPC client already retries for several seconds. If
-     * the servers reject a registration, {@link #REJECTED_RETRY_DELAY} applies instead.
-     */
+    /** No backoff is needed, because the RPC client already retries for several seconds. */
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     private static final Duration REJECTED_RETRY_DELAY = Duration.ofSeconds(30);
 
-    /**
-     * The maximum random delay before a full sync after a catalog watch fails. It prevents a
-     * thundering herd when many agents lose the servers at the same time.
-     */
+    /** Prevents a thundering herd when many agents lose the servers at the same time. */
     private static final Duration WATCH_FAILURE_JITTER = Duration.ofSeconds(5);
 
     /**
-     * The debounce delay between a catalog change and the full sync that it triggers. While this
-     * agent keeps pushing changes, the delay is extended, up to {@code MAX_DEBOUNCE_DELAY}.
+     * The delay between a catalog change and the full sync that it triggers. Each push restarts the
+     * delay, up to {@code MAX_DEBOUNCE_DELAY}.
      */
     private static final Duration DEBOUNCE_DELAY = Duration.ofSeconds(1);
 
     private static final Duration MAX_DEBOUNCE_DELAY = Duration.ofSeconds(5);
 
-    /**
-     * The maximum number of groups that a sync pushes concurrently. A group is one service with its
-     * checks, or all node-level checks. Concurrent pushes can share an fsync of the Raft log.
-     */
-    private static final int MAX_CONCURRENT_PUSHES = 16;
-
-    /**
-     * The maximum number of times that one call to {@code push} sends a group (a service with its
-     * checks, or the node-level checks). A group is sent again if it changes during the push.
-     * Reaching the limit loses no change, because every change schedules another push.
-     */
-    private static final int MAX_PUSH_ROUNDS = 4;
-
-    /**
-     * The maximum number of checks in one registration request. A node can have any number of
-     * checks, but the request size is limited.
-     */
-    private static final int MAX_CHECKS_PER_REQUEST = 256;
+    /** The limit on concurrent pushes for which no client is waiting. */
+    private static final int MAX_BACKGROUND_PUSHES = 16;
 
     private final LocalTables localTables;
-    private final ServerClient serverClient;
+    private final CatalogClient client;
+    private final Clock clock;
     private final RandomGenerator random;
-    private final Thread thread = Thread.ofVirtual().name("anti-entropy").unstarted(this::loop);
+    private final Loop loop;
     private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
-    /**
-     * The locks that prevent concurrent pushes of the same group to the catalog. A group is either
-     * one service with its checks, or all node-level checks.
-     */
-    private final StripedLocks pushLocks = new StripedLocks();
+    /** The local changes that the copy has not seen. They are added under the tables' lock. */
+    private final Queue<ChangeSet> localChanges = new ConcurrentLinkedQueue<>();
 
-    /**
-     * The state of each group as the servers last acknowledged it. A group is a service with its
-     * checks, or the node-level checks. Until the first full sync, the map contains only the groups
-     * in which a service or check has been registered or deregistered since startup.
-     */
-    private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
+    /** The requests and waiters that {@link #close} must cancel. */
+    private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
 
-    /**
-     * The rejection reason for each group that the servers currently reject. A group is either a
-     * service with its checks, or all node-level checks.
-     */
-    private final Map<String, String> rejections = new ConcurrentHashMap<>();
-
+    private volatile boolean closed;
     private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
 
-    private volatile @Nullable Node acknowledgedNode;
-    private volatile long lastPushNanos = System.nanoTime();
-    private volatile long nextFullSyncNanos;
-    private volatile boolean closed;
-
-    @GuardedBy("this")
-    private final Set<String> changed = new LinkedHashSet<>();
-
-    @GuardedBy("this")
-    private boolean fullSyncRequested = true;
-
-    // After start(), only the anti-entropy thread uses the following fields.
-    private final List<Thread> watches = new ArrayList<>();
+    // Only the loop uses the following fields.
+    private final CatalogCopy copy = new CatalogCopy();
+    private final Set<String> dirty = new LinkedHashSet<>();
+    private final Map<String, List<CompletableFuture<Boolean>>> waiters = new LinkedHashMap<>();
+    private final Map<String, Push> inFlight = new HashMap<>();
+    private final Set<String> checksInFlight = new HashSet<>();
+    private final Map<String, String> rejections = new HashMap<>();
+    private final List<CompletableFuture<?>> watches = new ArrayList<>();
+    private int backgroundPushes;
+    private boolean started;
     private @Nullable Consumer<List<HealthCheck>> beforeFirstSync;
 
-    CatalogSync(LocalTables localTables, ServerClient serverClient, RandomGenerator random) {
+    /**
+     * Whether a full sync has run. Until then, a result that was loaded from disk may be older than
+     * the one in the catalog, so only groups with new registrations are pushed.
+     */
+    private boolean hasSynced;
+
+    /** Whether background pushes wait for the next full sync, after a transient failure. */
+    private boolean paused;
+
+    /** The writes that were acknowledged since the current read began, or null if none runs. */
+    private @Nullable List<CatalogWrite> writesDuringRead;
+
+    private long nextFullSyncNanos;
+    private long lastPushNanos;
+    private long wakeUpNanos;
+    private Clock.Timer wakeUp = () -> {};
+
+    /** When the catalog was first seen to have changed since the last read, or null. */
+    private @Nullable Long catalogChangedNanos;
+
+    CatalogSync(
+            LocalTables localTables, CatalogClient client, Clock clock, RandomGenerator random) {
         this.localTables = localTables;
-        this.serverClient = serverClient;
+        this.client = client;
+        this.clock = clock;
         this.random = random;
+        this.lastPushNanos = clock.nanos();
+        this.wakeUpNanos = lastPushNanos;
+        this.loop = new Loop("anti-entropy", clock, this::step);
+        loop.start();
     }
 
     void onRejections(Consumer<Map<String, String>> listener) {
@@ -165,502 +138,366 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Starts the anti-entropy thread.
+     * Starts the full syncs.
      *
      * @param beforeFirstSync called once with this node's checks as they appear in the catalog,
      *     before the first full sync overwrites them
      */
     void start(Consumer<List<HealthCheck>> beforeFirstSync) {
-        this.beforeFirstSync = beforeFirstSync;
-        thread.start();
+        loop.execute(() -> {
+            this.beforeFirstSync = beforeFirstSync;
+            started = true;
+            nextFullSyncNanos = clock.nanos();
+        });
     }
 
     /**
-     * Schedules a push of one group's local changes to the catalog. Does not block.
+     * Makes the next push send the entries of a change, even if they seem to be in the catalog. The
+     * caller still holds the lock under which it made the change, and schedules the push afterward.
+     */
+    void invalidate(ChangeSet change) {
+        localChanges.add(change);
+    }
+
+    void scheduleSync(String group) {
+        loop.execute(() -> dirty.add(group));
+    }
+
+    /** Schedules a push of the node and of all groups. */
+    void scheduleSync() {
+        loop.execute(this::markAllDirty);
+    }
+
+    /**
+     * Pushes a group ahead of the background work.
      *
-     * @param group the lowercase service ID, or {@code LocalTables.NODE} for the node-level checks
+     * @return a future that completes when a push of the group's current state has ended, with
+     *     whether it succeeded. A failed push is retried. The future is canceled by {@link #close}.
      */
-    synchronized void scheduleSync(String group) {
-        changed.add(group);
-        notifyAll();
+    CompletableFuture<Boolean> syncNow(String group) {
+        CompletableFuture<Boolean> pushed = track(new CompletableFuture<>());
+        loop.execute(() -> waiters.computeIfAbsent(group, _ -> new ArrayList<>()).add(pushed));
+        return pushed;
     }
 
-    /**
-     * Schedules a partial sync of the node and of all known services and checks. Does not block.
-     */
-    synchronized void scheduleSync() {
-        changed.add(LocalTables.NODE);
-        changed.addAll(acknowledged.keySet());
-        notifyAll();
-    }
-
-    private synchronized void requestFullSync() {
-        fullSyncRequested = true;
-        notifyAll();
-    }
-
-    /**
-     * Marks the given services and checks as out of sync. The next push of their group then sends
-     * them even if they equal the last acknowledged state. This is necessary because another client
-     * may have changed them in the catalog since they were acknowledged.
-     */
-    void invalidate(Map<String, SyncEntry> touched) {
-        touched.forEach(
-                (group, changed) -> acknowledged.merge(group, changed.unknown(), SyncEntry::merge));
-    }
-
-    /**
-     * Pushes the changes of a group and blocks until the servers respond. A failure is not thrown;
-     * the background thread retries the push.
-     */
-    void syncNow(String group) {
-        try {
-            // This method runs on the thread of an HTTP request. Clear that request's token, so
-            // that the push uses the same tokens as a push from the background thread.
-            TokenContext.as(
-                    "",
-                    () -> {
-                        push(group);
-                        return group;
-                    });
-        } catch (ApiException e) {
-            reportFailure(e);
-            log.debug(
-                    "anti-entropy full sync requested after failed push: service=\"{}\" error=\"{}\"",
-                    group,
-                    e.text());
-            requestFullSync();
-        }
-    }
-
-    private void loop() {
-        log.debug("anti-entropy started");
-        try {
-            while (!closed) {
-                Collection<String> groups = awaitChanges();
-                try {
-                    boolean fullSync = groups.isEmpty();
-                    String type = fullSync ? "full" : "partial";
-                    log.debug("anti-entropy sync started: type={}", type);
-                    pushAll(fullSync ? beginFullSync() : groups, this::push);
-                    log.debug("anti-entropy sync completed: type={}", type);
-                } catch (RuntimeException e) {
-                    if (closed) {
-                        // The pushes failed because close() interrupted them.
-                        return;
-                    }
-                    reportFailure(e);
-                    log.debug(
-                            "anti-entropy waiting to retry: delay_ms={} error=\"{}\"",
-                            RETRY_DELAY.toMillis(),
-                            e.getMessage());
-                    Thread.sleep(RETRY_DELAY);
-                    requestFullSync();
-                }
+    private Duration step(long now) {
+        for (String group : List.copyOf(waiters.keySet())) {
+            if (tryPush(group)) {
+                dirty.remove(group);
             }
-        } catch (InterruptedException e) {
-            // close() interrupts this thread to stop it.
-        } finally {
-            watches.forEach(Thread::interrupt);
-            log.debug("anti-entropy stopped");
+        }
+        if (started && writesDuringRead == null && fullSyncDueNanos() - now <= 0) {
+            startFullSync(now);
+        }
+        Iterator<String> groups = dirty.iterator();
+        while (!paused && backgroundPushes < MAX_BACKGROUND_PUSHES && groups.hasNext()) {
+            if (tryPush(groups.next())) {
+                groups.remove();
+            }
+        }
+        if (started && writesDuringRead == null) {
+            wakeAt(fullSyncDueNanos(), now);
+        }
+        return Loop.UNTIL_WOKEN;
+    }
+
+    /**
+     * Ensures that a step runs no later than the given time. Returning the delay from the step
+     * would instead replace the timer, and wake the timer thread, twice for each registration.
+     */
+    private void wakeAt(long dueNanos, long now) {
+        if (wakeUpNanos - now <= 0 || dueNanos - wakeUpNanos < 0) {
+            wakeUp.cancel();
+            wakeUpNanos = dueNanos;
+            wakeUp = clock.after(Duration.ofNanos(dueNanos - now), loop::wake);
         }
     }
 
-    private void reportFailure(RuntimeException e) {
-        if (e instanceof ApiException apiError && apiError.kind() == ApiException.Kind.FORBIDDEN) {
-            recordRejection(LocalTables.NODE, apiError);
+    /** Starts a push. Returns false if the group must wait for a push that is in flight. */
+    private boolean tryPush(String group) {
+        if (inFlight.containsKey(group)) {
+            return false;
         }
-        if (!(e instanceof ApiException apiError)) {
-            log.error("anti-entropy sync failed unexpectedly", e);
-        } else if (apiError.kind() != ApiException.Kind.NO_LEADER
-                && warningLimiter.allows(apiError.text())) {
+        List<CatalogWrite> writes;
+        synchronized (localTables) {
+            takeLocalChanges();
+            writes = hasSynced || copy.hasGroup(group) ? copy.plan(group, localTables) : List.of();
+        }
+        Push push = Push.of(group, writes, waiters.getOrDefault(group, List.of()));
+        if (couldOvertake(push)) {
+            return false;
+        }
+        copy.startPush(group);
+        waiters.remove(group);
+        inFlight.put(group, push);
+        checksInFlight.addAll(push.checkIds());
+        backgroundPushes += push.waiters().isEmpty() ? 1 : 0;
+        sendNext(push);
+        return true;
+    }
+
+    private boolean couldOvertake(Push push) {
+        return push.checkIds().stream().anyMatch(checksInFlight::contains)
+                || push.node() != null
+                        && inFlight.values().stream()
+                                .anyMatch(other ->
+                                        other.node() != null && !other.node().equals(push.node()));
+    }
+
+    private void takeLocalChanges() {
+        for (ChangeSet change; (change = localChanges.poll()) != null; ) {
+            copy.invalidate(change);
+        }
+    }
+
+    private void sendNext(Push push) {
+        CatalogWrite write = push.remaining().peekFirst();
+        if (write != null) {
+            onResult(client.send(write), _ -> onWritten(push), error -> onWriteFailed(push, error));
+            return;
+        }
+        endPush(push);
+        push.waiters().forEach(waiter -> waiter.complete(true));
+        if (rejections.remove(push.group()) != null) {
+            log.debug(
+                    "anti-entropy synced previously rejected service: service=\"{}\"",
+                    push.group());
+            rejectionListener.accept(Map.copyOf(rejections));
+        }
+    }
+
+    private void onWritten(Push push) {
+        CatalogWrite write = push.remaining().removeFirst();
+        copy.apply(write);
+        if (writesDuringRead != null) {
+            writesDuringRead.add(write);
+        }
+        lastPushNanos = clock.nanos();
+        sendNext(push);
+    }
+
+    private void onWriteFailed(Push push, ApiException error) {
+        if (error.kind() == ApiException.Kind.FORBIDDEN
+                && push.node() != null
+                && push.remaining().size() > 1
+                && push.remaining().getFirst().equals(CatalogWrite.Register.ofNode(push.node()))) {
+            // A service needs only that its node exists, and the leader registers every member.
+            if (warningLimiter.allows(error.text())) {
+                log.warn(
+                        "failed to update node in catalog; set acl.tokens.agent to a "
+                                + "valid token with a node identity for this node: error=\"{}\"",
+                        error.text());
+            }
+            push.remaining().removeFirst();
+            sendNext(push);
+            return;
+        }
+        push.remaining().forEach(write -> copy.invalidate(push.group(), write));
+        endPush(push);
+        if (error.kind() == ApiException.Kind.REFUSED
+                && !push.changesService()
+                && !push.group().equals(NODE)) {
+            // Another client may have deregistered the service of these checks.
+            copy.invalidateService(push.group());
+            dirty.add(push.group());
+            waiters.computeIfAbsent(push.group(), _ -> new ArrayList<>()).addAll(push.waiters());
+            return;
+        }
+        push.waiters().forEach(waiter -> waiter.complete(false));
+        switch (error.kind()) {
+            case OVERLOADED, NO_LEADER, TIMEOUT, UNKNOWN, RESULT_LOST, INTERNAL -> {
+                // An internal error may concern only this group, so it does not stop the others.
+                paused |= error.kind() != ApiException.Kind.INTERNAL;
+                logFailure(error);
+                scheduleFullSync(RETRY_DELAY);
+            }
+            default -> recordRejection(push.group(), error);
+        }
+    }
+
+    private void endPush(Push push) {
+        inFlight.remove(push.group());
+        push.checkIds().forEach(checksInFlight::remove);
+        backgroundPushes -= push.waiters().isEmpty() ? 1 : 0;
+    }
+
+    private long fullSyncDueNanos() {
+        if (catalogChangedNanos == null) {
+            return nextFullSyncNanos;
+        }
+        long debounce =
+                Math.clamp(
+                        lastPushNanos - catalogChangedNanos + DEBOUNCE_DELAY.toNanos(),
+                        DEBOUNCE_DELAY.toNanos(),
+                        MAX_DEBOUNCE_DELAY.toNanos());
+        return earlier(nextFullSyncNanos, catalogChangedNanos + debounce);
+    }
+
+    private void scheduleFullSync(Duration delay) {
+        nextFullSyncNanos = earlier(nextFullSyncNanos, clock.nanos() + delay.toNanos());
+    }
+
+    private static long earlier(long nanos, long otherNanos) {
+        return nanos - otherNanos <= 0 ? nanos : otherNanos;
+    }
+
+    private void startFullSync(long now) {
+        log.debug("anti-entropy full sync started");
+        watches.forEach(watch -> watch.cancel(true));
+        watches.clear();
+        nextFullSyncNanos =
+                now + FULL_SYNC_INTERVAL.toNanos() + random.nextLong(FULL_SYNC_JITTER.toNanos());
+        catalogChangedNanos = null;
+        paused = false;
+        List<CatalogWrite> overlapping = new ArrayList<>();
+        writesDuringRead = overlapping;
+        onResult(client.read(), entries -> onRead(entries, overlapping), this::onReadFailed);
+    }
+
+    private void onRead(CatalogClient.Entries entries, List<CatalogWrite> overlapping) {
+        writesDuringRead = null;
+        copy.reset(entries);
+        // The read may have missed these writes. It may also have seen later changes by other
+        // clients, which the writes now hide, so it must be repeated.
+        overlapping.forEach(copy::apply);
+        if (!overlapping.isEmpty() || !inFlight.isEmpty()) {
+            onCatalogChanged();
+        }
+        if (beforeFirstSync != null) {
+            beforeFirstSync.accept(entries.checks());
+            beforeFirstSync = null;
+        }
+        mergeIntoLocalState();
+        hasSynced = true;
+        markAllDirty();
+        if (entries.node() == null) {
+            // Poll instead of watching. A blocking query for an unknown node returns whenever any
+            // node registers, which happens often when many nodes start at the same time.
+            scheduleFullSync(RETRY_DELAY);
+            return;
+        }
+        for (var watch : client.watch(entries, FULL_SYNC_INTERVAL.plus(FULL_SYNC_JITTER))) {
+            watches.add(watch);
+            onResult(watch, _ -> onCatalogChanged(), this::onWatchFailed);
+        }
+    }
+
+    private void mergeIntoLocalState() {
+        synchronized (localTables) {
+            takeLocalChanges();
+            if (!localTables.hasGroup(LocalTables.SERVICE_CONSUL)) {
+                // The leader registers this service for each server, so do not deregister it.
+                copy.apply(new CatalogWrite.Deregister(LocalTables.SERVICE_CONSUL, ""));
+            }
+            for (String group : localTables.groups()) {
+                Push push = inFlight.get(group);
+                boolean isServicePending =
+                        copy.isServiceUnconfirmed(group)
+                                || push != null
+                                        && push.remaining().stream()
+                                                .anyMatch(CatalogWrite::changesService);
+                localTables.mergeFromCatalog(group, copy.entry(group), isServicePending);
+            }
+        }
+    }
+
+    private void markAllDirty() {
+        takeLocalChanges();
+        dirty.addAll(localTables.groups());
+        dirty.addAll(copy.groups());
+    }
+
+    private void onReadFailed(ApiException error) {
+        writesDuringRead = null;
+        logFailure(error);
+        if (error.kind() == ApiException.Kind.TOO_LARGE) {
+            // The node has too many entries for one response, but they can still be pushed.
+            hasSynced = true;
+            markAllDirty();
+            scheduleFullSync(REJECTED_RETRY_DELAY);
+            return;
+        }
+        scheduleFullSync(RETRY_DELAY);
+        if (error.kind() == ApiException.Kind.FORBIDDEN) {
+            recordRejection(NODE, error);
+        }
+    }
+
+    private void onCatalogChanged() {
+        if (catalogChangedNanos == null) {
+            catalogChangedNanos = clock.nanos();
+        }
+    }
+
+    private void onWatchFailed(ApiException error) {
+        log.debug("anti-entropy catalog watch failed: error=\"{}\"", error.text());
+        scheduleFullSync(Duration.ofNanos(random.nextLong(WATCH_FAILURE_JITTER.toNanos())));
+    }
+
+    private void logFailure(ApiException error) {
+        if (error.kind() != ApiException.Kind.NO_LEADER && warningLimiter.allows(error.text())) {
             log.warn(
-                    apiError.kind() == ApiException.Kind.FORBIDDEN
+                    error.kind() == ApiException.Kind.FORBIDDEN
                             ? "anti-entropy sync denied by ACLs; set acl.tokens.agent "
                                     + "to a valid token with a node identity for this "
                                     + "node: error=\"{}\""
                             : "anti-entropy sync failed, will retry: error=\"{}\"",
-                    apiError.text());
+                    error.text());
         }
     }
 
-    /**
-     * Blocks until a group has changed or a full sync is due. Returns the changed groups, or an
-     * empty list if a full sync is due.
-     */
-    private synchronized Collection<String> awaitChanges() throws InterruptedException {
-        long remainingMillis = millisUntilFullSync();
-        while (changed.isEmpty() && remainingMillis > 0) {
-            wait(remainingMillis);
-            remainingMillis = millisUntilFullSync();
-        }
-        List<String> groups = remainingMillis > 0 ? List.copyOf(changed) : List.of();
-        changed.clear();
-        fullSyncRequested = false;
-        return groups;
-    }
-
-    @GuardedBy("this")
-    private long millisUntilFullSync() {
-        return fullSyncRequested ? 0 : (nextFullSyncNanos - System.nanoTime()) / 1_000_000;
-    }
-
-    /**
-     * The response of {@code /v1/catalog/node-services}. Both fields are null for an unknown node.
-     */
-    record NodeView(@Nullable Node node, @Nullable List<NodeService> services) {}
-
-    /**
-     * Starts a full sync by reading the catalog, and returns the groups to push. A group is a
-     * service with its checks, or the node-level checks. If this node's catalog entries are too
-     * large to read in one response, this method returns all known groups, so that local changes
-     * are still pushed.
-     */
-    private Collection<String> beginFullSync() throws InterruptedException {
-        try {
-            return readCatalog();
-        } catch (ApiException e) {
-            if (e.kind() != ApiException.Kind.TOO_LARGE) {
-                throw e;
-            }
-            reportFailure(e);
-            nextFullSyncNanos = System.nanoTime() + REJECTED_RETRY_DELAY.toNanos();
-            localTables.groups().forEach(group -> acknowledged.putIfAbsent(group, SyncEntry.EMPTY));
-            return List.copyOf(acknowledged.keySet());
-        }
-    }
-
-    /**
-     * Reads this node's catalog entries and schedules the next full sync. Stops the previous
-     * watches, and starts new ones if the node is in the catalog.
-     *
-     * @return all groups that exist locally or in the catalog, or were previously acknowledged
-     */
-    private Collection<String> readCatalog() throws InterruptedException {
-        watches.forEach(Thread::interrupt);
-        watches.clear();
-        Map<String, SyncEntry> before = Map.copyOf(acknowledged);
-        ApiResponse services = read(CatalogEndpoint.NODE_SERVICES, 0);
-        ApiResponse checks = read(HealthEndpoint.NODE, 0);
-        var view = Json.read(services.body(), NodeView.class);
-        acknowledgedNode = view.node() == null ? null : view.node().withIndexes(0, 0);
-        HealthCheck[] catalogChecks = Json.read(checks.body(), HealthCheck[].class);
-        if (beforeFirstSync != null) {
-            beforeFirstSync.accept(List.of(catalogChecks));
-            beforeFirstSync = null;
-        }
-        Map<String, SyncEntry> remote =
-                SyncEntry.byGroup(
-                        view.services() == null ? List.of() : view.services(), catalogChecks);
-        if (!localTables.hasGroup(LocalTables.SERVICE_CONSUL)) {
-            // The leader registers the "consul" service for each server, so do not deregister it.
-            remote.remove(LocalTables.SERVICE_CONSUL);
-        }
-        Set<String> groups = localTables.groups();
-        groups.addAll(remote.keySet());
-        groups.addAll(before.keySet());
-        for (String group : groups) {
-            recordCatalogState(group, before.get(group), remote.get(group));
-        }
-        if (view.node() == null) {
-            // The node is not in the catalog, so poll instead of starting watches. A blocking
-            // query for an unknown node returns whenever any node registers, which happens often
-            // when many nodes start at the same time.
-            nextFullSyncNanos = System.nanoTime() + RETRY_DELAY.toNanos();
-            log.debug("node not found in catalog, will retry anti-entropy sync");
-            return groups;
-        }
-        nextFullSyncNanos =
-                System.nanoTime()
-                        + FULL_SYNC_INTERVAL.toNanos()
-                        + random.nextLong(FULL_SYNC_JITTER.toNanos());
-        watch(CatalogEndpoint.NODE_SERVICES, services.index());
-        watch(HealthEndpoint.NODE, checks.index());
-        log.debug(
-                "anti-entropy watching catalog: services_index={} checks_index={}",
-                services.index(),
-                checks.index());
-        return groups;
-    }
-
-    private ApiResponse read(RpcRoute route, long index) throws InterruptedException {
-        return serverClient.call(
-                ServerRequest.of(route, localTables.node().node())
-                        .waiting(index, FULL_SYNC_INTERVAL.plus(FULL_SYNC_JITTER)));
-    }
-
-    /**
-     * Records the state that a full sync has read from the catalog as the acknowledged state of a
-     * group. Does nothing if the group was pushed or invalidated after the full sync began, because
-     * the state that was read may then be stale.
-     */
-    private void recordCatalogState(
-            String group, @Nullable SyncEntry before, @Nullable SyncEntry remote) {
-        synchronized (localTables) {
-            if (acknowledged.get(group) != before) {
-                return;
-            }
-            if (remote != null) {
-                localTables.mergeFromCatalog(group, before, remote);
-            }
-            SyncEntry next =
-                    remote == null && localTables.hasGroup(group) ? SyncEntry.EMPTY : remote;
-            // Compare again, because a push does not hold the lock when it records its result.
-            acknowledged.compute(group, (_, current) -> current == before ? next : current);
-        }
-    }
-
-    /**
-     * Starts a background blocking query on this node's catalog entries. A full sync is requested
-     * when the entries change, and also when the query times out or fails.
-     */
-    private void watch(RpcRoute route, long index) {
-        Runnable watch =
-                () -> {
-                    try {
-                        awaitChange(route, index);
-                        log.debug(
-                                "anti-entropy full sync requested by catalog watch: index={}",
-                                index);
-                        requestFullSync();
-                    } catch (InterruptedException e) {
-                        // Either the agent is shutting down, or a full sync is replacing this
-                        // watch.
-                    }
-                };
-        watches.add(Thread.ofVirtual().name("anti-entropy-watch").start(watch));
-    }
-
-    /**
-     * Runs a blocking query on this node's catalog entries, and then waits for the debounce delay.
-     * If the query fails, waits for a random delay instead.
-     */
-    private void awaitChange(RpcRoute route, long index) throws InterruptedException {
-        try {
-            read(route, index);
-        } catch (ApiException e) {
-            if (!Thread.currentThread().isInterrupted()) {
-                log.debug("anti-entropy catalog watch failed: error=\"{}\"", e.text());
-            }
-            Thread.sleep(random.nextLong(WATCH_FAILURE_JITTER.toMillis()));
-            return;
-        }
-        long deadlineNanos = System.nanoTime() + MAX_DEBOUNCE_DELAY.toNanos();
-        do {
-            Thread.sleep(DEBOUNCE_DELAY);
-        } while (System.nanoTime() - lastPushNanos < DEBOUNCE_DELAY.toNanos()
-                && System.nanoTime() - deadlineNanos < 0);
-    }
-
-    /**
-     * Pushes the groups concurrently and blocks until all pushes have completed. A group that the
-     * servers reject is retried by the next full sync.
-     *
-     * @throws ApiException if a push fails with a transient error or an internal server error.
-     *     After a transient error, the remaining groups are skipped. After an internal error, they
-     *     are still pushed.
-     */
-    static void pushAll(Collection<String> groups, Consumer<String> push) {
-        var failure = new AtomicReference<@Nullable ApiException>();
-        var threadFactory = Thread.ofVirtual().name("anti-entropy-push-", 0).factory();
-        try (var threads = Executors.newFixedThreadPool(MAX_CONCURRENT_PUSHES, threadFactory)) {
-            for (String group : groups) {
-                threads.execute(() -> {
-                    try {
-                        if (!stopsPushes(failure.get())) {
-                            push.accept(group);
-                        }
-                    } catch (ApiException e) {
-                        failure.updateAndGet(earlier -> stopsPushes(earlier) ? earlier : e);
-                    }
-                });
-            }
-        }
-        ApiException error = failure.get();
-        if (error != null) {
-            throw error;
-        }
-    }
-
-    /**
-     * Returns whether a failed push should cause the remaining groups to be skipped. This is true
-     * after a transient error, but not after an internal server error, which may affect only one
-     * group.
-     */
-    private static boolean stopsPushes(@Nullable ApiException failure) {
-        return failure != null && failure.kind() != ApiException.Kind.INTERNAL;
-    }
-
-    private boolean isOutOfSync(String group, SyncEntry desired) {
-        SyncEntry current = acknowledged.get(group);
-        return current != null && (!current.equals(desired) || isNodeOutOfSync(group));
-    }
-
-    private boolean isNodeOutOfSync(String group) {
-        return group.equals(LocalTables.NODE) && isNodeOutOfSync();
-    }
-
-    private boolean isNodeOutOfSync() {
-        return !localTables.node().equals(acknowledgedNode);
-    }
-
-    /**
-     * Syncs one group to the catalog. A group is a service with its checks, or the node-level
-     * checks. Only the differences from the last acknowledged state are sent.
-     */
-    private void push(String group) {
-        try {
-            synchronized (pushLocks.of(group)) {
-                SyncEntry desired = localTables.desiredState(group);
-                for (int round = 0;
-                        round < MAX_PUSH_ROUNDS && !closed && isOutOfSync(group, desired);
-                        round++) {
-                    SyncEntry current = acknowledged.getOrDefault(group, SyncEntry.EMPTY);
-                    deregister(current, desired);
-                    register(group, current, desired);
-                    acknowledged.put(group, desired);
-                    lastPushNanos = System.nanoTime();
-                    desired = localTables.desiredState(group);
-                }
-            }
-            if (rejections.remove(group) != null) {
-                log.debug("anti-entropy synced previously rejected service: service=\"{}\"", group);
-                rejectionListener.accept(rejections);
-            }
-        } catch (ApiException e) {
-            switch (e.kind()) {
-                case OVERLOADED, NO_LEADER, TIMEOUT, UNKNOWN, RESULT_LOST, INTERNAL -> throw e;
-                default -> recordRejection(group, e);
-            }
-        } catch (RuntimeException e) {
-            log.error(
-                    "unexpected error while syncing service to catalog: service=\"{}\"", group, e);
-        }
-    }
-
-    private void recordRejection(String group, ApiException e) {
+    private void recordRejection(String group, ApiException error) {
+        scheduleFullSync(REJECTED_RETRY_DELAY);
         String reason =
-                e.kind() == ApiException.Kind.FORBIDDEN
+                error.kind() == ApiException.Kind.FORBIDDEN
                         ? "permission denied (for details, run \"registry acl denials\")"
-                        : e.text();
+                        : error.text();
         if (!reason.equals(rejections.put(group, reason))) {
             log.warn(
                     "catalog rejected a change, will retry: {} error=\"{}\"",
-                    group.equals(LocalTables.NODE)
+                    group.equals(NODE)
                             ? "node=\"" + localTables.node().node() + "\""
                             : "service=\"" + group + "\"",
-                    e.text());
-            rejectionListener.accept(rejections);
-        }
-        synchronized (this) {
-            nextFullSyncNanos =
-                    Math.min(nextFullSyncNanos, System.nanoTime() + REJECTED_RETRY_DELAY.toNanos());
-            notifyAll();
+                    error.text());
+            rejectionListener.accept(Map.copyOf(rejections));
         }
     }
 
-    private void deregister(SyncEntry current, SyncEntry desired) {
-        if (current.service() != null && desired.service() == null) {
-            deregister(current.service().id(), "");
-            return;
-        }
-        for (String check : current.checks().keySet()) {
-            // Do not deregister a check that has moved to another service.
-            if (!desired.checks().containsKey(check) && localTables.checkEntry(check) == null) {
-                deregister("", check);
-            }
-        }
+    /** Hands the outcome of a request to the loop, unless the request is canceled. */
+    // The loop logs the failures of its events.
+    @SuppressWarnings("FutureReturnValueIgnored")
+    private <T> void onResult(
+            CompletableFuture<T> request, Consumer<T> onSuccess, Consumer<ApiException> onFailure) {
+        track(request)
+                .whenComplete((result, failure) -> {
+                    if (failure == null) {
+                        loop.execute(() -> onSuccess.accept(result));
+                    } else if (failure instanceof ApiException error) {
+                        loop.execute(() -> onFailure.accept(error));
+                    } else if (!request.isCancelled()) {
+                        log.error("anti-entropy sync failed unexpectedly", failure);
+                        var error =
+                                new ApiException(ApiException.Kind.INTERNAL, failure.toString());
+                        loop.execute(() -> onFailure.accept(error));
+                    }
+                });
     }
 
-    private void deregister(String service, String check) {
-        Node node = localTables.node();
-        serverClient.write(
-                CatalogEndpoint.DEREGISTER,
-                new CatalogDeregistration(node.datacenter(), node.node(), service, check));
-        log.info("deregistered from catalog: service=\"{}\" check=\"{}\"", service, check);
+    @SuppressWarnings("FutureReturnValueIgnored") // The removal cannot fail.
+    private <T> CompletableFuture<T> track(CompletableFuture<T> future) {
+        pending.add(future);
+        future.whenComplete((_, _) -> pending.remove(future));
+        if (closed) {
+            future.cancel(true);
+        }
+        return future;
     }
 
-    private void register(String group, SyncEntry current, SyncEntry desired) {
-        NodeService service = desired.serviceNotIn(current);
-        List<HealthCheck> checks = desired.checksNotIn(current);
-        if (service == null && checks.isEmpty() && !isNodeOutOfSync(group)) {
-            return;
-        }
-        try {
-            int sent = 0;
-            do {
-                int end = Math.min(checks.size(), sent + MAX_CHECKS_PER_REQUEST);
-                sendRegistration(
-                        localTables.token(group),
-                        sent == 0 ? service : null,
-                        checks.subList(sent, end));
-                sent = end;
-            } while (sent < checks.size());
-            log.debug("synced to catalog: service=\"{}\" checks={}", group, checks.size());
-        } catch (ApiException e) {
-            SyncEntry unknown = desired.unknown();
-            acknowledged.put(
-                    group,
-                    service == null ? new SyncEntry(current.service(), unknown.checks()) : unknown);
-            if (e.kind() != ApiException.Kind.REFUSED
-                    || service != null
-                    || desired.service() == null) {
-                throw e;
-            }
-            // The checks may have been rejected because another client deregistered their service.
-            // Retry with the service included.
-            register(group, SyncEntry.EMPTY, desired);
-        }
-    }
-
-    /**
-     * Registers a service, checks or this node's data in the catalog. Changed node data is sent
-     * along with a service, but not with an update that contains only checks.
-     *
-     * <p>A service's own token may lack write permission on the node. When such a token is used,
-     * changed node data is therefore sent first, in a separate request with the agent's token. The
-     * service is registered even if that request is denied. Registering a service requires only
-     * that its node exists, and the leader registers a node for every gossip member.
-     *
-     * @param secret the ACL token, or an empty string to use the agent's token
-     */
-    private void sendRegistration(
-            String secret, @Nullable NodeService service, List<HealthCheck> checks) {
-        Node node = localTables.node();
-        // Omit the node data from a request that updates only checks. The checks are then updated
-        // even if the servers would reject the node data.
-        boolean checksOnly = service == null && !checks.isEmpty();
-        boolean withNode = isNodeOutOfSync() && !checksOnly;
-        if (withNode && !secret.isEmpty()) {
-            try {
-                sendRegistration("", null, List.of());
-            } catch (ApiException e) {
-                if (e.kind() != ApiException.Kind.FORBIDDEN) {
-                    throw e;
-                }
-                log.warn(
-                        "failed to update node in catalog; set acl.tokens.agent to a "
-                                + "valid token with a node identity for this node: "
-                                + "error=\"{}\"",
-                        e.text());
-            }
-            withNode = false;
-        }
-        // Omit the service tags from the checks, because the servers copy them from the service.
-        List<HealthCheck> withoutTags =
-                checks.stream().map(check -> check.with(c -> c.serviceTags = List.of())).toList();
-        var registration = CatalogRegistration.on(node, service, withoutTags, !withNode);
-        TokenContext.as(
-                secret, () -> serverClient.write(CatalogEndpoint.REGISTER_OWN, registration));
-        if (withNode) {
-            acknowledgedNode = node;
-        }
-    }
-
+    /** Stops syncing and aborts the requests in flight. Waits for a running step to end. */
     @Override
-    public void close() throws InterruptedException {
+    public void close() {
         closed = true;
-        thread.interrupt();
-        thread.join();
+        loop.close();
+        pending.forEach(future -> future.cancel(true));
     }
 }

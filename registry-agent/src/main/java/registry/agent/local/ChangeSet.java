@@ -2,10 +2,8 @@ package registry.agent.local;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.api.HealthCheck;
 
 /**
  * The services and checks that were affected by one change to the {@link LocalTables}.
@@ -34,13 +32,17 @@ record ChangeSet(
         }
     }
 
-    /** Returns the affected service and checks as catalog entries, by group. */
-    Map<String, SyncEntry> touched() {
-        return SyncEntry.byGroup(
-                service == null ? List.of() : List.of(ServiceMapper.nodeService(service.view)),
-                Stream.of(removed, created, again)
-                        .flatMap(List::stream)
-                        .map(check -> check.view)
-                        .toArray(HealthCheck[]::new));
+    Stream<LocalCheck> checks() {
+        return Stream.of(removed, created, again).flatMap(List::stream);
+    }
+
+    /** Returns the groups of the affected service and checks. */
+    List<String> groups() {
+        return Stream.concat(
+                        Stream.ofNullable(service)
+                                .map(each -> LocalTables.group(each.definition.id())),
+                        checks().map(LocalCheck::group))
+                .distinct()
+                .toList();
     }
 }

@@ -99,7 +99,7 @@ final class LocalChecks implements AutoCloseable {
      *
      * @param write the pending database write, which can be passed to {@link LocalStore#sync}
      */
-    record Applied(Set<String> groups, CompletionStage<Long> write) {}
+    record Applied(List<String> groups, CompletionStage<Long> write) {}
 
     /**
      * Applies a change to the service and check definitions. This updates the tables, queues the
@@ -122,13 +122,9 @@ final class LocalChecks implements AutoCloseable {
             if (changeSet == null) {
                 return null;
             }
-            // Mark the entries as out of sync before releasing the lock. Otherwise anti-entropy
-            // could push the change first, and marking the entries afterward would cause a second
-            // push.
-            Map<String, SyncEntry> touched = changeSet.touched();
-            catalogSync.invalidate(touched);
+            catalogSync.invalidate(changeSet);
             addCheckRows(changeSet, changes);
-            applied = new Applied(touched.keySet(), changes.submit());
+            applied = new Applied(changeSet.groups(), changes.submit());
         }
         changeSet.removed().forEach(this::stop);
         changeSet.created().forEach(this::start);
@@ -267,7 +263,7 @@ final class LocalChecks implements AutoCloseable {
      * The catalog then shows a critical serfHealth check, an outdated result or no result.
      */
     void restoreFailures(List<HealthCheck> inCatalog) {
-        Set<String> current = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+        Set<String> current = new TreeSet<>(LocalTables.ID_ORDER);
         if (inCatalog.stream().noneMatch(LocalChecks::isFailedSerfHealth)) {
             inCatalog.stream()
                     .filter(check -> !check.output().equals(HealthCheck.OUTDATED_OUTPUT))

@@ -5,8 +5,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -26,6 +29,7 @@ import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.common.limit.MemoryPool;
+import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.rpc.acl.Authorizer;
 
@@ -96,7 +100,10 @@ public final class LocalState implements AutoCloseable {
                         random,
                         config.checks().outputMaxSize(),
                         config.checks().tls());
-        this.catalogSync = new CatalogSync(localTables, serverClient, random);
+        var catalog =
+                new CatalogClient(
+                        serverClient, localTables::node, CatalogClient.Runner.on(Clock.SYSTEM));
+        this.catalogSync = new CatalogSync(localTables, catalog, Clock.SYSTEM, random);
         this.localChecks =
                 new LocalChecks(
                         config.node().name(),
@@ -339,8 +346,8 @@ public final class LocalState implements AutoCloseable {
 
     /**
      * Removes a check. Returns false if the check does not exist. If several services define a
-     * check with this ID, only one of those that the caller may write is removed. The check that
-     * has exactly this ID takes precedence over those that were renamed.
+     * check with this ID, the first one that the caller may write is removed. The check that has
+     * exactly this ID comes before renamed checks.
      */
     public boolean removeCheck(Authorizer caller, String checkId) {
         return change(
@@ -368,9 +375,22 @@ public final class LocalState implements AutoCloseable {
             CompletableFuture.runAsync(
                     () -> store.sync(applied.write()), Thread::startVirtualThread);
         }
-        applied.groups().forEach(catalogSync::syncNow);
+        push(applied.groups());
         store.sync(applied.write());
         return true;
+    }
+
+    /** Pushes groups to the catalog, and blocks until each push has succeeded or failed. */
+    private void push(List<String> groups) {
+        try {
+            for (Future<Boolean> pushed : groups.stream().map(catalogSync::syncNow).toList()) {
+                pushed.get();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (CancellationException | ExecutionException e) {
+            // Anti-entropy has stopped, because the agent is leaving or shutting down.
+        }
     }
 
     /**
@@ -393,7 +413,7 @@ public final class LocalState implements AutoCloseable {
             return;
         }
         if (!serverClient.leader().isEmpty()) {
-            changedGroups.forEach(catalogSync::syncNow);
+            push(changedGroups);
         }
         // Wait for the write, so that an acknowledged update survives if the process is killed.
         // The wait is limited, because a hung disk must not delay the application's next update.
@@ -417,10 +437,10 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Stops anti-entropy and waits for its thread to exit. Call this before the node leaves the
-     * cluster, so that anti-entropy does not register the node again.
+     * Stops anti-entropy. Call this before the node leaves the cluster, so that anti-entropy does
+     * not register the node again.
      */
-    public void stopSync() throws InterruptedException {
+    public void stopSync() {
         catalogSync.close();
     }
 

@@ -458,11 +458,7 @@ final class LocalTables {
         return access.get();
     }
 
-    /**
-     * Returns the ACL token that is used to register a group in the catalog. A group is either one
-     * service with its checks, or all node-level checks. An empty string means that the agent's
-     * token is used.
-     */
+    /** Returns the ACL token that registers a group, or an empty string for the agent's token. */
     synchronized String token(String group) {
         LocalService service = services.get(group);
         if (service == null) {
@@ -472,10 +468,6 @@ final class LocalTables {
         return definedToken.isEmpty() ? serviceToken.apply(service.source) : definedToken;
     }
 
-    /**
-     * Returns the names of all sync groups as a new mutable set. There is one group for the
-     * node-level checks, and one for each service with its checks.
-     */
     synchronized Set<String> groups() {
         Set<String> groups = new LinkedHashSet<>(Set.of(NODE));
         services.keySet().forEach(id -> groups.add(group(id)));
@@ -486,17 +478,14 @@ final class LocalTables {
         return group.equals(NODE) || services.containsKey(group);
     }
 
-    /**
-     * Returns the state that the catalog should have for a group. A group is either a service with
-     * its checks, or all node-level checks.
-     */
+    /** Returns the entries that the catalog should have for a group. */
     // The lambdas run inside this synchronized method, so they hold the lock.
     @SuppressWarnings("GuardedBy")
     synchronized SyncEntry desiredState(String group) {
         LocalService service = services.get(group);
         Set<String> ids =
                 service != null ? service.checkIds : group.equals(NODE) ? nodeChecks : Set.of();
-        return SyncEntry.of(
+        return new SyncEntry(
                 service == null ? null : ServiceMapper.nodeService(service.view),
                 ids.stream().map(id -> entry(id).catalogView()).toList());
     }
@@ -504,15 +493,14 @@ final class LocalTables {
     /**
      * Updates the local state with the values for which the catalog is authoritative. The time of a
      * check's last status change is copied if the check has the same status locally and in the
-     * catalog. With {@code enable_tag_override}, the service's tags are also copied, unless a local
-     * change to the service is waiting to be pushed.
+     * catalog. With {@code enable_tag_override}, the service's tags are also copied.
      *
-     * @param acknowledged the last acknowledged state, or null if there has been none since startup
      * @param remote the group's current state in the catalog
+     * @param isServicePending whether a local change to the service has yet to reach the catalog,
+     *     in which case the local tags are kept
      */
-    synchronized void mergeFromCatalog(
-            String group, @Nullable SyncEntry acknowledged, SyncEntry remote) {
-        for (HealthCheck remoteCheck : remote.checks().values()) {
+    synchronized void mergeFromCatalog(String group, SyncEntry remote, boolean isServicePending) {
+        for (HealthCheck remoteCheck : remote.checks()) {
             LocalCheck check = checks.get(remoteCheck.checkId());
             if (check != null && check.view.status().equals(remoteCheck.status())) {
                 check.view = check.view.with(c -> c.since = remoteCheck.since());
@@ -524,7 +512,7 @@ final class LocalTables {
                 || remoteService == null
                 || !service.definition.enableTagOverride()
                 || service.view.tags().equals(remoteService.tags())
-                || acknowledged != null && desiredState(group).serviceNotIn(acknowledged) != null) {
+                || isServicePending) {
             return;
         }
         service.view = service.view.withTags(remoteService.tags());

@@ -3,7 +3,6 @@ package registry.agent.local;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
@@ -15,9 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
@@ -28,7 +25,6 @@ import registry.agent.check.Checks;
 import registry.agent.check.ManualTimers;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
-import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
@@ -217,28 +213,6 @@ class CatalogSyncTest {
         open(files(ids.map(id -> service(id, id)).toArray(ServiceDefinition[]::new)));
 
         await().atMost(20, SECONDS).until(() -> servers.services("n1").size() == 20);
-    }
-
-    @Test
-    void laterInternalErrorDoesNotReplaceErrorThatStopsPushes() {
-        var secondStarted = new CompletableFuture<Boolean>();
-        var firstThread = new CompletableFuture<Thread>();
-        Consumer<String> push =
-                group -> {
-                    if (group.equals("first")) {
-                        firstThread.complete(Thread.currentThread());
-                        secondStarted.orTimeout(20, SECONDS).join();
-                        throw ApiException.noLeader();
-                    }
-                    secondStarted.complete(true);
-                    // Wait for the first push's thread to exit, which means that its failure has
-                    // been recorded.
-                    await().atMost(20, SECONDS).until(() -> !firstThread.join().isAlive());
-                    throw new ApiException(ApiException.Kind.INTERNAL, "command failed");
-                };
-
-        assertThatThrownBy(() -> CatalogSync.pushAll(List.of("first", "second"), push))
-                .hasMessage(ApiException.noLeader().getMessage());
     }
 
     @Test

@@ -662,6 +662,24 @@ class LocalStateTest {
     }
 
     @Test
+    void fileServiceDoesNotInheritChecksOfAnotherTokensService() throws Exception {
+        add(service("web", "app").with("app's token", List.of(ttl("planted")), Weights.DEFAULT));
+        state.setMaintenance(ALLOW_ALL, "web", true, "");
+
+        open(files(service("web", "web")));
+
+        assertThat(state.checks()).isEmpty();
+    }
+
+    @Test
+    void checkWithTheMaintenanceIdDoesNotCountAsMaintenance() {
+        state.reload(files(Checks.ttl(HealthCheck.NODE_MAINTENANCE, TTL, "passing")));
+        state.setMaintenance(ALLOW_ALL, "", true, "kernel");
+
+        assertThat(servers.status("n1", HealthCheck.NODE_MAINTENANCE)).isEqualTo("critical");
+    }
+
+    @Test
     void restoresStateOfFileCheckAfterRestart() throws Exception {
         Definitions files = files(service("web", "web", Checks.ttl("", TTL)));
         open(files);

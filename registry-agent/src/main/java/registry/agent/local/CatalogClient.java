@@ -1,0 +1,145 @@
+package registry.agent.local;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.CatalogDeregistration;
+import registry.api.CatalogRegistration;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.NodeService;
+import registry.api.json.Json;
+import registry.common.task.Clock;
+import registry.rpc.ApiResponse;
+import registry.rpc.RpcRoute;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.health.HealthEndpoint;
+
+/**
+ * The requests of anti-entropy. No method blocks, and canceling a future aborts its request.
+ *
+ * @param node supplies this node
+ */
+record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
+    private static final Logger log = LoggerFactory.getLogger(CatalogClient.class);
+
+    /** The executor of blocking calls. */
+    interface Runner {
+        <T> CompletableFuture<T> start(Callable<T> call);
+
+        /** Returns a runner that gives each call its own thread, and interrupts it to cancel. */
+        static Runner on(Clock clock) {
+            return new Runner() {
+                @Override
+                public <T> CompletableFuture<T> start(Callable<T> call) {
+                    var result = new CompletableFuture<T>();
+                    var task = new FutureTask<>(() -> complete(result, call));
+                    result.exceptionally(_ -> {
+                        task.cancel(result.isCancelled());
+                        return null;
+                    });
+                    clock.start("anti-entropy-rpc", task);
+                    return result;
+                }
+            };
+        }
+
+        private static <T> boolean complete(CompletableFuture<T> result, Callable<T> call) {
+            try {
+                return result.complete(call.call());
+            } catch (Throwable e) {
+                return result.completeExceptionally(e);
+            }
+        }
+    }
+
+    /**
+     * This node's entries in the catalog.
+     *
+     * @param node null if the node is not in the catalog
+     */
+    record Entries(
+            @Nullable Node node,
+            List<NodeService> services,
+            List<HealthCheck> checks,
+            long servicesIndex,
+            long checksIndex) {}
+
+    /** The response of {@code /v1/catalog/node-services}. */
+    record NodeView(@Nullable Node node, @Nullable List<NodeService> services) {}
+
+    CompletableFuture<Entries> read() {
+        return runner.start(() -> {
+            ApiResponse services = servers.call(query(CatalogEndpoint.NODE_SERVICES));
+            ApiResponse checks = servers.call(query(HealthEndpoint.NODE));
+            var view = Json.read(services.body(), NodeView.class);
+            return new Entries(
+                    view.node(),
+                    Objects.requireNonNullElse(view.services(), List.of()),
+                    List.of(Json.read(checks.body(), HealthCheck[].class)),
+                    services.index(),
+                    checks.index());
+        });
+    }
+
+    /** Starts blocking queries that end when the entries differ from those that were read. */
+    List<CompletableFuture<ApiResponse>> watch(Entries read, Duration maxWait) {
+        ServerRequest services =
+                query(CatalogEndpoint.NODE_SERVICES).waiting(read.servicesIndex(), maxWait);
+        ServerRequest checks = query(HealthEndpoint.NODE).waiting(read.checksIndex(), maxWait);
+        return List.of(
+                runner.start(() -> servers.call(services)),
+                runner.start(() -> servers.call(checks)));
+    }
+
+    private ServerRequest query(RpcRoute route) {
+        return ServerRequest.of(route, node.get().node());
+    }
+
+    CompletableFuture<ApiResponse> send(CatalogWrite write) {
+        return runner.start(() ->
+                switch (write) {
+                    case CatalogWrite.Register register -> register(register);
+                    case CatalogWrite.Deregister deregister -> deregister(deregister);
+                });
+    }
+
+    private ApiResponse register(CatalogWrite.Register write) {
+        // The servers copy the tags from the service.
+        List<HealthCheck> checks =
+                write.checks().stream()
+                        .map(check -> check.with(c -> c.serviceTags = List.of()))
+                        .toList();
+        var registration =
+                CatalogRegistration.on(write.node(), write.service(), checks, !write.updatesNode());
+        return TokenContext.as(
+                write.token(), () -> servers.write(CatalogEndpoint.REGISTER_OWN, registration));
+    }
+
+    private ApiResponse deregister(CatalogWrite.Deregister write) {
+        Node self = node.get();
+        ApiResponse response =
+                servers.write(
+                        CatalogEndpoint.DEREGISTER,
+                        new CatalogDeregistration(
+                                self.datacenter(),
+                                self.node(),
+                                write.serviceId(),
+                                write.checkId()));
+        log.info(
+                "deregistered from catalog: service=\"{}\" check=\"{}\"",
+                write.serviceId(),
+                write.checkId());
+        return response;
+    }
+}

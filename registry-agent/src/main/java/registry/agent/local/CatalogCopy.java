@@ -1,0 +1,241 @@
+package registry.agent.local;
+
+import static registry.agent.local.LocalTables.NODE;
+import static registry.agent.local.LocalTables.group;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+import registry.agent.local.CatalogWrite.Deregister;
+import registry.agent.local.CatalogWrite.Register;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.NodeService;
+
+/**
+ * This node's catalog entries as far as the agent knows them, from the last read and the writes
+ * that the servers have acknowledged since. Raft indexes are 0, and keys are lowercase.
+ *
+ * <p>An entry is <em>unconfirmed</em> if it must be written regardless of this copy. That is the
+ * case after a failed write, and after each local registration, because another client may have
+ * changed the entry since it was read.
+ *
+ * <p>This class is not thread-safe.
+ */
+final class CatalogCopy {
+    /** A node can have any number of checks, but the size of a request is limited. */
+    private static final int MAX_CHECKS_PER_REQUEST = 256;
+
+    private @Nullable Node node;
+    private final Map<String, NodeService> services = new HashMap<>();
+    private final Map<String, HealthCheck> checks = new HashMap<>();
+    private final Map<String, Set<String>> checkIdsByGroup = new HashMap<>();
+
+    private final Set<String> unconfirmedServices = new HashSet<>();
+    private final Map<String, Set<String>> unconfirmedChecks = new HashMap<>();
+
+    /** Replaces the entries with the result of a read. Unconfirmed entries stay unconfirmed. */
+    void reset(CatalogClient.Entries read) {
+        node = read.node() == null ? null : read.node().withIndexes(0, 0);
+        services.clear();
+        checks.clear();
+        checkIdsByGroup.clear();
+        read.services().forEach(each -> services.put(group(each.id()), each.withIndexes(0, 0)));
+        for (HealthCheck check : read.checks()) {
+            // The leader manages serfHealth.
+            if (!check.checkId().equals(HealthCheck.SERF_HEALTH)) {
+                put(check.with(c -> c.createIndex = c.modifyIndex = 0));
+            }
+        }
+    }
+
+    /** Applies a write that the servers have acknowledged. */
+    void apply(CatalogWrite write) {
+        switch (write) {
+            case Register register -> {
+                if (register.updatesNode()) {
+                    node = register.node();
+                }
+                if (register.service() != null) {
+                    services.put(group(register.service().id()), register.service());
+                }
+                register.checks().forEach(this::put);
+            }
+            case Deregister deregister when deregister.changesService() -> {
+                String group = group(deregister.serviceId());
+                services.remove(group);
+                List.copyOf(checkIds(group)).forEach(this::remove);
+            }
+            case Deregister deregister -> remove(group(deregister.checkId()));
+        }
+    }
+
+    private void put(HealthCheck check) {
+        String id = group(check.checkId());
+        remove(id);
+        checks.put(id, check);
+        checkIdsByGroup.computeIfAbsent(group(check.serviceId()), _ -> new HashSet<>()).add(id);
+    }
+
+    private void remove(String id) {
+        HealthCheck removed = checks.remove(id);
+        if (removed != null) {
+            checkIdsByGroup.computeIfPresent(
+                    group(removed.serviceId()),
+                    (_, ids) -> ids.remove(id) && ids.isEmpty() ? null : ids);
+        }
+    }
+
+    private Set<String> checkIds(String group) {
+        return checkIdsByGroup.getOrDefault(group, Set.of());
+    }
+
+    SyncEntry entry(String group) {
+        return new SyncEntry(
+                services.get(group), checkIds(group).stream().map(checks::get).toList());
+    }
+
+    /** Returns the groups that have entries, confirmed or not, as a new mutable set. */
+    Set<String> groups() {
+        Set<String> groups = new LinkedHashSet<>(services.keySet());
+        groups.addAll(checkIdsByGroup.keySet());
+        groups.addAll(unconfirmedServices);
+        groups.addAll(unconfirmedChecks.keySet());
+        return groups;
+    }
+
+    boolean hasGroup(String group) {
+        return services.containsKey(group)
+                || checkIdsByGroup.containsKey(group)
+                || unconfirmedServices.contains(group)
+                || unconfirmedChecks.containsKey(group);
+    }
+
+    boolean isServiceUnconfirmed(String group) {
+        return unconfirmedServices.contains(group);
+    }
+
+    /** Marks the entries of a local change as unconfirmed. */
+    void invalidate(ChangeSet change) {
+        if (change.service() != null) {
+            unconfirmedServices.add(group(change.service().definition.id()));
+        }
+        change.checks().forEach(check -> invalidateCheck(check.group(), check.id()));
+    }
+
+    /** Marks the entries of a write that has not succeeded as unconfirmed. */
+    void invalidate(String group, CatalogWrite write) {
+        if (write instanceof Register register && register.updatesNode()) {
+            node = null;
+        }
+        if (write.changesService()) {
+            unconfirmedServices.add(group);
+        }
+        write.checkIds().forEach(id -> invalidateCheck(group, id));
+    }
+
+    /** Marks a service and all its checks as unconfirmed. */
+    void invalidateService(String group) {
+        unconfirmedServices.add(group);
+        checkIds(group).forEach(id -> invalidateCheck(group, id));
+    }
+
+    private void invalidateCheck(String group, String id) {
+        unconfirmedChecks.computeIfAbsent(group, _ -> new HashSet<>()).add(group(id));
+    }
+
+    /** Records that the writes from {@link #plan} are being sent, and will confirm the group. */
+    void startPush(String group) {
+        unconfirmedServices.remove(group);
+        unconfirmedChecks.remove(group);
+    }
+
+    /**
+     * Returns the writes that make a group's entries equal to the local state, in the order in
+     * which to send them. The caller holds the lock of the tables, so that the definitions and the
+     * token belong together.
+     */
+    List<CatalogWrite> plan(String group, LocalTables tables) {
+        SyncEntry desired = tables.desiredState(group);
+        NodeService service = desired.service();
+        NodeService known = services.get(group);
+        Set<String> unconfirmed = unconfirmedChecks.getOrDefault(group, Set.of());
+        String token = tables.token(group);
+        List<CatalogWrite> writes = new ArrayList<>();
+
+        // A service's own token may not be allowed to replace another service's entries, so the
+        // agent removes them first.
+        boolean removesService =
+                service == null
+                        ? known != null || isServiceUnconfirmed(group)
+                        : !token.isEmpty()
+                                && known != null
+                                && !known.service().equals(service.service());
+        if (removesService) {
+            writes.add(new Deregister(known == null ? group : known.id(), ""));
+        }
+        Set<String> candidates = new TreeSet<>(checkIds(group));
+        candidates.addAll(unconfirmed);
+        for (String id : candidates) {
+            // A check that has moved to another group stays until that group replaces it.
+            if (tables.checkEntry(id) == null && (!removesService || isInOtherGroup(id, group))) {
+                writes.add(new Deregister("", id));
+            }
+        }
+        List<HealthCheck> changed = new ArrayList<>();
+        for (HealthCheck check : desired.checks()) {
+            String id = group(check.checkId());
+            if (!token.isEmpty() && isInOtherGroup(id, group)) {
+                writes.add(new Deregister("", id));
+            }
+            if (removesService || unconfirmed.contains(id) || !check.equals(checks.get(id))) {
+                changed.add(check);
+            }
+        }
+        boolean sendsService =
+                service != null && (isServiceUnconfirmed(group) || !service.equals(known));
+        addRegistrations(writes, token, tables.node(), sendsService ? service : null, changed);
+        if (group.equals(NODE) && !tables.node().equals(node)) {
+            writes.add(Register.ofNode(tables.node()));
+        }
+        return writes;
+    }
+
+    private boolean isInOtherGroup(String checkId, String group) {
+        return checks.containsKey(checkId) && !checkIds(group).contains(checkId);
+    }
+
+    /**
+     * Adds the registrations of a service and checks. An outdated node is sent with a service, but
+     * not with checks alone, so that results arrive even if the servers reject the node. A
+     * service's own token may lack permission for the node, which then gets a request of its own.
+     */
+    private void addRegistrations(
+            List<CatalogWrite> writes,
+            String token,
+            Node localNode,
+            @Nullable NodeService service,
+            List<HealthCheck> changed) {
+        int sent = 0;
+        if (service != null) {
+            boolean isNodeOutdated = !localNode.equals(node);
+            if (isNodeOutdated && !token.isEmpty()) {
+                writes.add(Register.ofNode(localNode));
+            }
+            sent = Math.min(changed.size(), MAX_CHECKS_PER_REQUEST);
+            boolean updatesNode = isNodeOutdated && token.isEmpty();
+            writes.add(
+                    new Register(token, localNode, updatesNode, service, changed.subList(0, sent)));
+        }
+        for (; sent < changed.size(); sent += MAX_CHECKS_PER_REQUEST) {
+            int end = Math.min(changed.size(), sent + MAX_CHECKS_PER_REQUEST);
+            writes.add(new Register(token, localNode, false, null, changed.subList(sent, end)));
+        }
+    }
+}

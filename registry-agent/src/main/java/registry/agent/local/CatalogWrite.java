@@ -1,0 +1,60 @@
+package registry.agent.local;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.NodeService;
+
+/** One request that changes this node's catalog entries. */
+sealed interface CatalogWrite {
+    /** Returns the IDs of the checks that the request names. */
+    List<String> checkIds();
+
+    /** Returns whether the request registers or deregisters a service. */
+    boolean changesService();
+
+    /**
+     * A registration.
+     *
+     * @param token the ACL token, or an empty string for the agent's token
+     * @param updatesNode whether to overwrite the node. Otherwise, it is only created if missing.
+     */
+    record Register(
+            String token,
+            Node node,
+            boolean updatesNode,
+            @Nullable NodeService service,
+            List<HealthCheck> checks)
+            implements CatalogWrite {
+        static Register ofNode(Node node) {
+            return new Register("", node, true, null, List.of());
+        }
+
+        @Override
+        public List<String> checkIds() {
+            return checks.stream().map(HealthCheck::checkId).toList();
+        }
+
+        @Override
+        public boolean changesService() {
+            return service != null;
+        }
+    }
+
+    /**
+     * A deregistration with the agent's token, either of a service with its checks or of one check.
+     * The other ID is empty.
+     */
+    record Deregister(String serviceId, String checkId) implements CatalogWrite {
+        @Override
+        public List<String> checkIds() {
+            return checkId.isEmpty() ? List.of() : List.of(checkId);
+        }
+
+        @Override
+        public boolean changesService() {
+            return !serviceId.isEmpty();
+        }
+    }
+}

@@ -1,0 +1,39 @@
+package registry.agent.local;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import registry.api.Node;
+
+/**
+ * The writes of one group, which are sent one after another.
+ *
+ * @param remaining the writes that have not been acknowledged; the first one is in flight
+ * @param checkIds the lowercase IDs of the checks in all writes
+ * @param node the node that one of the writes updates, or null
+ */
+record Push(
+        String group,
+        Deque<CatalogWrite> remaining,
+        boolean changesService,
+        List<String> checkIds,
+        @Nullable Node node,
+        List<CompletableFuture<Boolean>> waiters) {
+    static Push of(
+            String group, List<CatalogWrite> writes, List<CompletableFuture<Boolean>> waiters) {
+        List<String> checkIds = new ArrayList<>();
+        boolean changesService = false;
+        Node node = null;
+        for (CatalogWrite write : writes) {
+            write.checkIds().forEach(id -> checkIds.add(LocalTables.group(id)));
+            changesService |= write.changesService();
+            if (write instanceof CatalogWrite.Register register && register.updatesNode()) {
+                node = register.node();
+            }
+        }
+        return new Push(group, new ArrayDeque<>(writes), changesService, checkIds, node, waiters);
+    }
+}
