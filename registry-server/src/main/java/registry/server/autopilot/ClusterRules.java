@@ -288,6 +288,8 @@ final class ClusterRules {
                 .filter(other -> other.isServing() && isFormerCluster(view, other))
                 .map(Participant::of)
                 .forEach(others::add);
+        // A client agent at a join address may still announce a cluster that no longer exists.
+        configured.retainAll(others.stream().map(Participant::clusterId).toList());
         if (Set.copyOf(configured).size() == 1 && !view.vote().isCast()) {
             others.removeIf(other ->
                     !other.clusterId().isEmpty() && !configured.contains(other.clusterId()));
