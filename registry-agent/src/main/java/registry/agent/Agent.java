@@ -12,7 +12,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.agent.check.SystemTimers;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
@@ -162,7 +161,6 @@ public final class Agent implements AgentControl, AutoCloseable {
             storage = new NodeStorage(config, tls, status, closer);
             cluster = new ClusterComponents(config, storage, tls, metrics, closer);
             ServerClient servers = cluster.servers(metrics);
-            var timers = closer.register(new SystemTimers());
             snapshots = createSnapshotScheduler(servers);
             local =
                     closer.register(
@@ -172,7 +170,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     storage.localStore,
                                     new NodeClient(servers, storage.tokens, config.node().name()),
                                     this::serviceToken,
-                                    timers,
+                                    Clock.SYSTEM,
                                     new Random()));
             local.onRejections(reason ->
                     cluster.members.announce(MembershipView.REJECTED_SERVICE_PREFIX, reason));

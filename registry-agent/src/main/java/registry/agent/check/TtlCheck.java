@@ -2,6 +2,7 @@ package registry.agent.check;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
+import registry.common.task.Clock;
 
 /**
  * A check that becomes critical if it is not updated within its TTL. An update only moves the
@@ -13,14 +14,14 @@ public final class TtlCheck implements CheckScheduler.Job {
     public static final String EXPIRED_OUTPUT = "TTL expired";
 
     private final Duration ttl;
-    private final Timers timers;
+    private final Clock clock;
     private final Runnable onExpired;
 
     @GuardedBy("this")
     private long deadline;
 
     @GuardedBy("this")
-    private Timers.Timer timer;
+    private Clock.Timer timer;
 
     @GuardedBy("this")
     private boolean armed;
@@ -34,9 +35,9 @@ public final class TtlCheck implements CheckScheduler.Job {
      * @param onExpired the callback for each expiry, which runs on the timer thread and must not
      *     block
      */
-    public TtlCheck(Duration ttl, Timers timers, Runnable onExpired) {
+    public TtlCheck(Duration ttl, Clock clock, Runnable onExpired) {
         this.ttl = ttl;
-        this.timers = timers;
+        this.clock = clock;
         this.onExpired = onExpired;
         this.timer = () -> {};
     }
@@ -53,20 +54,20 @@ public final class TtlCheck implements CheckScheduler.Job {
 
     /** Restarts the TTL. */
     public synchronized void reset() {
-        deadline = timers.nanos() + ttl.toNanos();
+        deadline = clock.nanos() + ttl.toNanos();
         if (!armed && !stopped) {
             arm(ttl);
         }
     }
 
     public synchronized boolean isExpired() {
-        return timers.nanos() - deadline >= 0;
+        return clock.nanos() - deadline >= 0;
     }
 
     @GuardedBy("this")
     private void arm(Duration delay) {
         armed = true;
-        timer = timers.after(delay, this::onTimer);
+        timer = clock.after(delay, this::onTimer);
     }
 
     private void onTimer() {
@@ -74,7 +75,7 @@ public final class TtlCheck implements CheckScheduler.Job {
             if (stopped) {
                 return;
             }
-            long remainingNanos = deadline - timers.nanos();
+            long remainingNanos = deadline - clock.nanos();
             if (remainingNanos > 0) {
                 arm(Duration.ofNanos(remainingNanos));
                 return;

@@ -5,7 +5,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.agent.check.Timers;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /** The periodic task that implements {@code deregister_critical_service_after}. */
 final class CriticalServiceReaper {
@@ -14,8 +15,9 @@ final class CriticalServiceReaper {
     private static final Duration MIN_REAP_AFTER = Duration.ofMinutes(1);
 
     private final LocalTables localTables;
-    private final Timers timers;
+    private final Clock clock;
     private final Predicate<LocalCheck> deregister;
+    private final Loop loop;
 
     /**
      * Creates a reaper that does nothing until it is started.
@@ -23,24 +25,22 @@ final class CriticalServiceReaper {
      * @param deregister applies {@link #removeIfDue} as a change, and returns whether the service
      *     was removed
      */
-    CriticalServiceReaper(
-            LocalTables localTables, Timers timers, Predicate<LocalCheck> deregister) {
+    CriticalServiceReaper(LocalTables localTables, Clock clock, Predicate<LocalCheck> deregister) {
         this.localTables = localTables;
-        this.timers = timers;
+        this.clock = clock;
         this.deregister = deregister;
+        this.loop = new Loop("reaper", clock, _ -> reap());
     }
 
-    /** Schedules {@link #reap} to run periodically, starting one interval from now. */
     void start() {
-        timers.after(
-                REAP_INTERVAL,
-                () -> {
-                    Thread.ofVirtual().name("reaper").start(this::reap);
-                    start();
-                });
+        loop.start();
     }
 
-    private void reap() {
+    void close() {
+        loop.close();
+    }
+
+    private Duration reap() {
         for (LocalCheck check : localTables.allChecks()) {
             Duration limit = limit(check);
             if (limit != null && deregister.test(check)) {
@@ -51,6 +51,7 @@ final class CriticalServiceReaper {
                         limit);
             }
         }
+        return REAP_INTERVAL;
     }
 
     /**
@@ -62,7 +63,7 @@ final class CriticalServiceReaper {
         Duration limit = limit(check);
         return limit != null
                         && !check.removed
-                        && check.criticalNanos(timers.nanos()) > limit.toNanos()
+                        && check.criticalNanos(clock.nanos()) > limit.toNanos()
                 ? localTables.removeService(Authority.Agent.INSTANCE, check.definition.serviceId())
                 : null;
     }

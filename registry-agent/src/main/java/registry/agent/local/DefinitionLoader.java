@@ -11,7 +11,6 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckResult;
-import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
 import registry.agent.config.AgentConfig.Definitions;
@@ -21,6 +20,7 @@ import registry.agent.local.LocalState.Source;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.common.os.HostEnvironment;
+import registry.common.task.Clock;
 import registry.server.rpc.FieldLimits;
 
 /**
@@ -32,7 +32,7 @@ record DefinitionLoader(
         LocalTables localTables,
         LocalStore store,
         LocalChecks localChecks,
-        Timers timers) {
+        Clock clock) {
     private static final String RESULT_LOST_OUTPUT =
             "The agent's database was repaired and the last status of this check "
                     + "was lost. Waiting for the next TTL update.";
@@ -101,7 +101,7 @@ record DefinitionLoader(
                         new LocalStore.Result(
                                 HealthCheck.CRITICAL,
                                 RESULT_LOST_OUTPUT,
-                                timers.now().toEpochMilli(),
+                                clock.now().toEpochMilli(),
                                 0);
                 changes.putResult(check.id(), result);
             }
@@ -110,7 +110,7 @@ record DefinitionLoader(
             if (fresh != null) {
                 result =
                         new LocalStore.Result(
-                                fresh.status(), fresh.output(), timers.now().toEpochMilli(), 0);
+                                fresh.status(), fresh.output(), clock.now().toEpochMilli(), 0);
                 changes.putResult(check.id(), result);
                 restore(check, result);
             }
@@ -146,15 +146,15 @@ record DefinitionLoader(
         if (check.isTtl()
                 && ttl != null
                 && !last.status().equals(HealthCheck.CRITICAL)
-                && timers.now().toEpochMilli()
+                && clock.now().toEpochMilli()
                         >= storedResult.deadlineMillis() + LocalCheck.deadlineSlack(ttl)) {
             last = TtlCheck.expiredResult(last.output());
-            since = LocalCheck.now(timers);
+            since = LocalCheck.now(clock);
         }
         check.view = ServiceMapper.withResult(check.view, last.status(), since, last.output());
         if (last.status().equals(HealthCheck.CRITICAL)) {
             check.isCritical = true;
-            check.criticalSinceNanos = timers.nanos();
+            check.criticalSinceNanos = clock.nanos();
         }
     }
 

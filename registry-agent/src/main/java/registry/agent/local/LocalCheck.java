@@ -8,9 +8,9 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckResult;
 import registry.agent.check.CheckScheduler;
-import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.api.HealthCheck;
+import registry.common.task.Clock;
 
 /**
  * A local check and its runtime state. Mutable fields are guarded by the {@link LocalTables} lock.
@@ -32,7 +32,7 @@ final class LocalCheck {
     @Nullable TtlCheck ttl;
 
     /** The timer that syncs a deferred output change to the catalog. */
-    Timers.@Nullable Timer deferredSync;
+    Clock.@Nullable Timer deferredSync;
 
     /**
      * The output that the catalog still shows while the sync of a newer output is deferred. Null if
@@ -175,8 +175,7 @@ final class LocalCheck {
      *     belongs to a check without a TTL
      * @return the changes, or null if the result was ignored
      */
-    @Nullable Update updateStatus(
-            String status, String output, boolean isTtlUpdate, Timers timers) {
+    @Nullable Update updateStatus(String status, String output, boolean isTtlUpdate, Clock clock) {
         if (removed || ttl != null && !isTtlUpdate && !ttl.isExpired()) {
             return null;
         }
@@ -187,16 +186,16 @@ final class LocalCheck {
         boolean first = !hasResult;
         hasResult = true;
         restored = false;
-        resultMillis = timers.now().toEpochMilli();
+        resultMillis = clock.now().toEpochMilli();
         boolean critical = status.equals(HealthCheck.CRITICAL);
         if (critical && !isCritical) {
-            criticalSinceNanos = timers.nanos();
+            criticalSinceNanos = clock.nanos();
         }
         isCritical = critical;
         boolean newStatus = !before.status().equals(status);
         boolean newOutput = !before.output().equals(output);
         if (newStatus || newOutput) {
-            Instant since = newStatus ? now(timers) : before.since();
+            Instant since = newStatus ? now(clock) : before.since();
             view = ServiceMapper.withResult(before, status, since, output);
             deferredOutput =
                     newStatus ? null : Objects.requireNonNullElse(deferredOutput, before.output());
@@ -212,8 +211,8 @@ final class LocalCheck {
     }
 
     /** Returns the current time at the millisecond precision of the API. */
-    static Instant now(Timers timers) {
-        return timers.now().truncatedTo(ChronoUnit.MILLIS);
+    static Instant now(Clock clock) {
+        return clock.now().truncatedTo(ChronoUnit.MILLIS);
     }
 
     /**

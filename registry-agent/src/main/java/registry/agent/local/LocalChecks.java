@@ -18,12 +18,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.check.CheckResult;
 import registry.agent.check.CheckScheduler;
-import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
 import registry.agent.token.AgentTokenClient;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.rpc.acl.Permission;
 
@@ -58,7 +58,7 @@ final class LocalChecks implements AutoCloseable {
     private final CheckScheduler scheduler;
     private final ServerClient servers;
     private final CatalogSync catalogSync;
-    private final Timers timers;
+    private final Clock clock;
     private final RandomGenerator random;
     private volatile AliasPermissions aliasPermissions = (secret, permission, onResolved) -> true;
     private volatile boolean discardOutput;
@@ -72,7 +72,7 @@ final class LocalChecks implements AutoCloseable {
             CheckScheduler scheduler,
             ServerClient servers,
             CatalogSync catalogSync,
-            Timers timers,
+            Clock clock,
             RandomGenerator random) {
         this.node = node;
         this.config = config;
@@ -81,7 +81,7 @@ final class LocalChecks implements AutoCloseable {
         this.scheduler = scheduler;
         this.servers = servers;
         this.catalogSync = catalogSync;
-        this.timers = timers;
+        this.clock = clock;
         this.random = random;
         this.discardOutput = config.discardOutput();
     }
@@ -175,7 +175,7 @@ final class LocalChecks implements AutoCloseable {
         CheckScheduler.Job job;
         Duration ttl = check.definition.ttl();
         if (check.isTtl() && ttl != null) {
-            var ttlCheck = new TtlCheck(ttl, timers, () -> expire(check));
+            var ttlCheck = new TtlCheck(ttl, clock, () -> expire(check));
             ttlCheck.reset();
             job = ttlCheck;
         } else {
@@ -216,13 +216,15 @@ final class LocalChecks implements AutoCloseable {
 
     /** Marks a TTL check as critical after its TTL has expired. Called on the timer thread. */
     private void expire(LocalCheck check) {
-        Thread.startVirtualThread(() -> {
-            HealthCheck view = localTables.withLock(() -> check.view);
-            if (!view.status().equals(HealthCheck.CRITICAL)
-                    || !view.output().startsWith(TtlCheck.EXPIRED_OUTPUT)) {
-                updateStatus(check, TtlCheck.expiredResult(view.output()));
-            }
-        });
+        clock.start(
+                "ttl-expiry",
+                () -> {
+                    HealthCheck view = localTables.withLock(() -> check.view);
+                    if (!view.status().equals(HealthCheck.CRITICAL)
+                            || !view.output().startsWith(TtlCheck.EXPIRED_OUTPUT)) {
+                        updateStatus(check, TtlCheck.expiredResult(view.output()));
+                    }
+                });
     }
 
     /**
@@ -322,7 +324,7 @@ final class LocalChecks implements AutoCloseable {
         if (output.length() > maxChars) {
             output = truncate(output, (int) maxChars);
         }
-        LocalCheck.Update update = check.updateStatus(result.status(), output, isTtlUpdate, timers);
+        LocalCheck.Update update = check.updateStatus(result.status(), output, isTtlUpdate, clock);
         if (update != null && update.needsWrite()) {
             LocalStore.Changes changes = store.changes();
             changes.putResult(check.id(), check.resultToStore());
@@ -383,7 +385,7 @@ final class LocalChecks implements AutoCloseable {
                 interval.dividedBy(2).plusNanos(random.nextLong(Math.max(1, interval.toNanos())));
         synchronized (localTables) {
             if (check.deferredSync == null && !check.removed) {
-                check.deferredSync = timers.after(delay, () -> syncOutput(check));
+                check.deferredSync = clock.after(delay, () -> syncOutput(check));
             }
         }
     }

@@ -19,7 +19,6 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
 import registry.agent.check.CheckResult;
 import registry.agent.check.CheckScheduler;
-import registry.agent.check.Timers;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.DefinitionValidator;
@@ -75,8 +74,8 @@ public final class LocalState implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Creates an empty local state. The caller must keep {@code store}, {@code serverClient} and
-     * {@code timers} open until this object is closed.
+     * Creates an empty local state. The caller must keep {@code store} and {@code serverClient}
+     * open until this object is closed.
      *
      * @param node this node, as returned by {@link AgentConfig#catalogNode}
      * @param serviceToken returns the ACL token for services that define none, or an empty string
@@ -88,7 +87,7 @@ public final class LocalState implements AutoCloseable {
             LocalStore store,
             ServerClient serverClient,
             Function<Source, String> serviceToken,
-            Timers timers,
+            Clock clock,
             RandomGenerator random) {
         this.config = config;
         this.store = store;
@@ -113,14 +112,13 @@ public final class LocalState implements AutoCloseable {
                         scheduler,
                         serverClient,
                         catalogSync,
-                        timers,
+                        clock,
                         random);
         this.memory =
                 new LocalMemory(
                         localTables, scheduler, MemoryPool.localStateSize(config.node().server()));
-        this.loader =
-                new DefinitionLoader(config.checks(), localTables, store, localChecks, timers);
-        this.reaper = new CriticalServiceReaper(localTables, timers, this::deregisterIfDue);
+        this.loader = new DefinitionLoader(config.checks(), localTables, store, localChecks, clock);
+        this.reaper = new CriticalServiceReaper(localTables, clock, this::deregisterIfDue);
     }
 
     /**
@@ -451,6 +449,7 @@ public final class LocalState implements AutoCloseable {
     public void close() throws InterruptedException {
         closed = true;
         loaded.countDown();
+        reaper.close();
         localChecks.close();
         catalogSync.close();
         scheduler.awaitStopped(STOP_TIMEOUT);

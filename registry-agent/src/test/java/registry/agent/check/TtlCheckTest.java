@@ -5,24 +5,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import registry.common.task.VirtualClock;
 
 class TtlCheckTest {
-    private final ManualTimers timers = new ManualTimers();
+    private final VirtualClock clock = new VirtualClock();
     private final AtomicInteger expired = new AtomicInteger();
     private final TtlCheck check =
-            new TtlCheck(Duration.ofSeconds(10), timers, expired::incrementAndGet);
+            new TtlCheck(Duration.ofSeconds(10), clock, expired::incrementAndGet);
 
     @Test
     void expiresOnceWhenNotUpdated() {
         check.reset();
-        timers.advance(Duration.ofMillis(9_999));
+        clock.advance(Duration.ofMillis(9_999));
         assertThat(expired).hasValue(0);
 
-        timers.advance(Duration.ofMillis(1));
+        clock.advance(Duration.ofMillis(1));
         assertThat(expired).hasValue(1);
         assertThat(check.isExpired()).isTrue();
 
-        timers.advance(Duration.ofMinutes(5));
+        clock.advance(Duration.ofMinutes(5));
         assertThat(expired).hasValue(1);
     }
 
@@ -30,23 +31,23 @@ class TtlCheckTest {
     void resetRestartsTtl() {
         check.reset();
         for (int i = 0; i < 20; i++) {
-            timers.advance(Duration.ofSeconds(9));
+            clock.advance(Duration.ofSeconds(9));
             check.reset();
         }
         assertThat(expired).hasValue(0);
 
-        timers.advance(Duration.ofSeconds(10));
+        clock.advance(Duration.ofSeconds(10));
         assertThat(expired).hasValue(1);
     }
 
     @Test
     void resetAfterExpiryStartsNewTtl() {
         check.reset();
-        timers.advance(Duration.ofSeconds(30));
+        clock.advance(Duration.ofSeconds(30));
         check.reset();
         assertThat(check.isExpired()).isFalse();
 
-        timers.advance(Duration.ofSeconds(10));
+        clock.advance(Duration.ofSeconds(10));
         assertThat(expired).hasValue(2);
     }
 
@@ -55,7 +56,7 @@ class TtlCheckTest {
         check.reset();
         check.stop();
         check.reset();
-        timers.advance(Duration.ofMinutes(1));
+        clock.advance(Duration.ofMinutes(1));
 
         assertThat(expired).hasValue(0);
     }

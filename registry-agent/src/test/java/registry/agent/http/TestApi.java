@@ -14,7 +14,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
-import registry.agent.check.SystemTimers;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
 import registry.agent.http.local.AgentControl;
@@ -26,6 +25,7 @@ import registry.agent.token.AgentTokenClient;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
 import registry.api.Node;
+import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
@@ -39,7 +39,6 @@ final class TestApi implements AutoCloseable {
     private final Path dataDir;
     private final NodeStore store;
     final AgentTokens tokens;
-    private final SystemTimers timers = new SystemTimers();
     final LocalState local;
     final HttpApi http;
     final AgentConfig config;
@@ -65,7 +64,7 @@ final class TestApi implements AutoCloseable {
                         new LocalStore(store),
                         new AgentTokenClient(servers, () -> tokens.secret(AgentTokenType.AGENT)),
                         source -> "",
-                        timers,
+                        Clock.SYSTEM,
                         new Random(1));
         local.load(config.definitions());
         http =
@@ -134,7 +133,6 @@ final class TestApi implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        timers.close();
         store.close();
         try (var files = Files.walk(dataDir)) {
             files.sorted(Comparator.reverseOrder()).map(Path::toFile).forEach(File::delete);

@@ -22,7 +22,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
-import registry.agent.check.ManualTimers;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
 import registry.api.HealthCheck;
@@ -30,18 +29,19 @@ import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.Weights;
 import registry.api.json.Json;
+import registry.common.task.VirtualClock;
 
 class CatalogSyncTest {
     private static final Duration TTL = Duration.ofHours(1);
 
     private final FakeServers servers = new FakeServers();
-    private final ManualTimers timers = new ManualTimers();
+    private final VirtualClock clock = new VirtualClock();
 
     @TempDir Path dir;
     @AutoClose private LocalFixture local;
 
     private LocalState open(Definitions files) throws Exception {
-        local = LocalFixture.open(dir, servers, timers, files);
+        local = LocalFixture.open(dir, servers, clock, files);
         return local.state;
     }
 

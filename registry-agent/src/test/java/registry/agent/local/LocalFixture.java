@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import registry.agent.check.CheckDefinition;
-import registry.agent.check.Timers;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ConfigLoader;
@@ -18,6 +17,7 @@ import registry.api.Node;
 import registry.api.Weights;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.server.storage.NodeStore;
 
 /**
@@ -31,8 +31,7 @@ final class LocalFixture implements AutoCloseable {
     final LocalStore store;
     final LocalState state;
 
-    LocalFixture(
-            Path dir, FakeServers servers, Timers timers, AgentConfig config, Definitions files)
+    LocalFixture(Path dir, FakeServers servers, Clock clock, AgentConfig config, Definitions files)
             throws IOException {
         nodeStore = NodeStore.open(dir);
         store = new LocalStore(nodeStore);
@@ -43,14 +42,14 @@ final class LocalFixture implements AutoCloseable {
                         store,
                         servers,
                         source -> "",
-                        timers,
+                        clock,
                         new SplittableRandom(7));
         state.start(files);
     }
 
-    static LocalFixture open(Path dir, FakeServers servers, Timers timers, Definitions files)
+    static LocalFixture open(Path dir, FakeServers servers, Clock clock, Definitions files)
             throws IOException {
-        return new LocalFixture(dir, servers, timers, config(Duration.ofMinutes(5)), files);
+        return new LocalFixture(dir, servers, clock, config(Duration.ofMinutes(5)), files);
     }
 
     static AgentConfig config(Duration checkUpdateInterval) {

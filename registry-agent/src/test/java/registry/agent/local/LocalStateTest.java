@@ -26,7 +26,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
-import registry.agent.check.ManualTimers;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
@@ -34,13 +33,14 @@ import registry.api.HealthCheck;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.api.json.Json;
+import registry.common.task.VirtualClock;
 import registry.server.storage.NodeStore;
 
 class LocalStateTest {
     private static final Duration TTL = Duration.ofSeconds(30);
 
     private final FakeServers servers = new FakeServers();
-    private final ManualTimers timers = new ManualTimers();
+    private final VirtualClock clock = new VirtualClock();
 
     @TempDir Path dir;
     private LocalFixture local;
@@ -60,7 +60,7 @@ class LocalStateTest {
         if (local != null) {
             local.close();
         }
-        local = LocalFixture.open(dir, servers, timers, files);
+        local = LocalFixture.open(dir, servers, clock, files);
         state = local.state;
     }
 
@@ -100,7 +100,7 @@ class LocalStateTest {
         String metadata = "169.254.169.254:80";
         open(files(Checks.tcp("of a file", TTL, metadata)));
         state.addCheck(ALLOW_ALL, Checks.tcp("of the API", TTL, metadata));
-        timers.advance(Duration.ofSeconds(1));
+        clock.advance(Duration.ofSeconds(1));
         await().atMost(20, SECONDS)
                 .until(() ->
                         state.checks().values().stream()
@@ -234,22 +234,22 @@ class LocalStateTest {
             state.addCheck(ALLOW_ALL, alone);
             state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
             state.updateTtl(ALLOW_ALL, "alone", "warning", "hm");
-            timers.advance(Duration.ofSeconds(1));
+            clock.advance(Duration.ofSeconds(1));
             server.accept().close();
             await().atMost(20, SECONDS).until(() -> status("open").equals("passing"));
             var health = state.checks();
 
             for (int times = 0; times < 3; times++) {
-                timers.advance(TTL.minusSeconds(2));
+                clock.advance(TTL.minusSeconds(2));
                 add(web);
                 state.addCheck(ALLOW_ALL, alone);
                 assertThat(state.checks()).isEqualTo(health);
                 assertThat(servers.status("n1", "t")).isEqualTo("passing");
                 // The check runs again promptly, because the service may have just been restarted.
-                timers.advance(Duration.ofSeconds(1));
+                clock.advance(Duration.ofSeconds(1));
                 server.accept().close();
             }
-            timers.advance(TTL);
+            clock.advance(TTL);
             await().atMost(20, SECONDS).until(() -> status("t").equals("critical"));
         }
     }
@@ -360,11 +360,11 @@ class LocalStateTest {
                 .until(() -> servers.checks("n1").get("a").output().equals("one"));
         long before = servers.callCount();
         state.updateTtl(ALLOW_ALL, "a", "passing", "two");
-        timers.advance(Duration.ofSeconds(140));
+        clock.advance(Duration.ofSeconds(140));
         assertThat(servers.callCount()).isEqualTo(before);
         assertThat(state.checks().get("a").output()).isEqualTo("two");
 
-        timers.advance(Duration.ofSeconds(320));
+        clock.advance(Duration.ofSeconds(320));
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").get("a").output().equals("two"));
     }
@@ -397,12 +397,12 @@ class LocalStateTest {
     void expiredTtlCheckTurnsCriticalWithLastOutput() {
         state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
         state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
-        timers.advance(TTL.minusMillis(1));
+        clock.advance(TTL.minusMillis(1));
         state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
-        timers.advance(TTL.minusMillis(1));
+        clock.advance(TTL.minusMillis(1));
         assertThat(status("a")).isEqualTo("passing");
 
-        timers.advance(Duration.ofMillis(1));
+        clock.advance(Duration.ofMillis(1));
         await().atMost(20, SECONDS).until(() -> status("a").equals("critical"));
         assertThat(state.checks().get("a").output())
                 .isEqualTo("TTL expired (last output before timeout follows): fine");
@@ -463,13 +463,13 @@ class LocalStateTest {
                         "web",
                         "web",
                         Checks.reaped("a", Duration.ofSeconds(10), Duration.ofSeconds(5))));
-        timers.advance(Duration.ofSeconds(10));
+        clock.advance(Duration.ofSeconds(10));
         await().atMost(20, SECONDS)
                 .until(() -> state.checks().get("a").output().startsWith("TTL expired"));
-        timers.advance(Duration.ofSeconds(55));
+        clock.advance(Duration.ofSeconds(55));
         assertThat(state.services()).containsKey("web");
 
-        timers.advance(Duration.ofSeconds(40));
+        clock.advance(Duration.ofSeconds(40));
         await().atMost(20, SECONDS).until(() -> servers.services("n1").isEmpty());
     }
 
@@ -485,13 +485,13 @@ class LocalStateTest {
         var services = state.services();
         var checks = state.checks();
 
-        timers.advance(Duration.ofSeconds(20));
+        clock.advance(Duration.ofSeconds(20));
         open(NO_DEFINITIONS);
 
         assertThat(state.services()).isEqualTo(services);
         // The time of the last status change is restored from the catalog.
         await().atMost(20, SECONDS).until(() -> state.checks().equals(checks));
-        timers.advance(Duration.ofSeconds(20));
+        clock.advance(Duration.ofSeconds(20));
         assertThat(status("a")).isEqualTo("passing");
     }
 
@@ -540,8 +540,7 @@ class LocalStateTest {
         state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
         local.close();
         local = null;
-        timers.close();
-        timers.advance(Duration.ofMinutes(2));
+        clock.advance(Duration.ofMinutes(2));
         open(NO_DEFINITIONS);
 
         assertThat(status("a")).isEqualTo("critical");
@@ -575,7 +574,7 @@ class LocalStateTest {
         state.addCheck(ALLOW_ALL, Checks.alias("alias", "", "web"));
         state.updateTtl(ALLOW_ALL, "beat", "passing", "");
         LocalStore.Result passing = local.store.load().results().get("beat");
-        timers.advance(Duration.ofSeconds(1));
+        clock.advance(Duration.ofSeconds(1));
         state.updateTtl(ALLOW_ALL, "beat", "critical", "out of memory");
         LocalStore.Changes lostWrite = local.store.changes();
         lostWrite.putResult("beat", passing);
@@ -613,7 +612,7 @@ class LocalStateTest {
         local.close();
         var emptied = new FakeServers();
 
-        local = LocalFixture.open(dir, emptied, timers, NO_DEFINITIONS);
+        local = LocalFixture.open(dir, emptied, clock, NO_DEFINITIONS);
 
         await().until(() -> emptied.checks("n1").containsKey("beat"));
         assertThat(emptied.registrations().stream().flatMap(each -> each.checks().stream()))
@@ -626,7 +625,7 @@ class LocalStateTest {
         add(service("web", "web", ttl("beat")));
         state.updateTtl(ALLOW_ALL, "beat", "warning", "");
         servers.down();
-        timers.advance(Duration.ofSeconds(1));
+        clock.advance(Duration.ofSeconds(1));
         state.updateTtl(ALLOW_ALL, "beat", "passing", "");
 
         open(NO_DEFINITIONS);
@@ -698,7 +697,7 @@ class LocalStateTest {
         var script = Checks.script("s", Duration.ofHours(1), "echo run >>" + runs);
         state.reload(
                 files(service("web", "web", script, Checks.ttl("t", TTL)), service("old", "old")));
-        timers.advance(Duration.ofSeconds(1));
+        clock.advance(Duration.ofSeconds(1));
         await().atMost(20, SECONDS).until(() -> status("s").equals("passing"));
         state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
         await().atMost(20, SECONDS)
@@ -710,7 +709,7 @@ class LocalStateTest {
 
         state.reload(
                 files(service("web", "web", script, Checks.ttl("t", TTL)), service("new", "new")));
-        timers.advance(Duration.ofSeconds(10));
+        clock.advance(Duration.ofSeconds(10));
         await().atMost(20, SECONDS)
                 .until(() ->
                         servers.services("n1").containsKey("new")
@@ -719,7 +718,7 @@ class LocalStateTest {
         assertThat(status("t")).isEqualTo("passing");
         assertThat(Files.readAllLines(runs)).hasSize(1);
         assertThat(servers.callCount()).isEqualTo(before + 2);
-        timers.advance(Duration.ofSeconds(25));
+        clock.advance(Duration.ofSeconds(25));
         await().atMost(20, SECONDS).until(() -> status("t").equals("critical"));
     }
 
@@ -806,7 +805,7 @@ class LocalStateTest {
         Path pid = dir.resolve("pid");
         state.reload(
                 files(Checks.script("s", Duration.ofHours(1), "echo $$ >" + pid + "; sleep 600")));
-        timers.advance(Duration.ofSeconds(1));
+        clock.advance(Duration.ofSeconds(1));
         await().atMost(20, SECONDS).until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
         open(NO_DEFINITIONS);
@@ -828,7 +827,7 @@ class LocalStateTest {
                                 new LocalStore(nodeStore),
                                 servers,
                                 source -> "",
-                                timers,
+                                clock,
                                 new SplittableRandom(1))) {
             Thread registering =
                     Thread.ofVirtual()

@@ -23,13 +23,13 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.agent.SingleServer;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
-import registry.agent.check.SystemTimers;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
@@ -59,7 +59,6 @@ class RealServerTest {
     @TempDir Path dir;
     private SingleServer single;
     private Server server;
-    private SystemTimers timers;
     private LocalStore store;
     private LocalState state;
 
@@ -67,7 +66,6 @@ class RealServerTest {
     void open() throws IOException {
         single = new SingleServer(dir, LocalFixture.node().id(), AclConfig.OFF);
         server = single.server;
-        timers = new SystemTimers();
         store = new LocalStore(single.store);
         state =
                 new LocalState(
@@ -76,7 +74,7 @@ class RealServerTest {
                         store,
                         counted(server),
                         source -> "",
-                        timers,
+                        Clock.SYSTEM,
                         new SplittableRandom(1));
         state.start(FILES);
     }
@@ -101,7 +99,6 @@ class RealServerTest {
     @AfterEach
     void close() throws Exception {
         state.close();
-        timers.close();
         single.close();
     }
 
