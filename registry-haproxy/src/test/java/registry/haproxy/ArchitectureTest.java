@@ -1,14 +1,18 @@
 package registry.haproxy;
 
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import java.util.regex.Pattern;
 
 /**
  * Dependency rules for the controller's packages. They enforce the layering of the packages, and
@@ -49,6 +53,33 @@ class ArchitectureTest {
                     .dependOnClassesThat()
                     .resideInAPackage("registry.common.cli..");
 
+    /** The listed classes run watches, name lookups, HTTP requests and the shutdown hook. */
+    @ArchTest
+    static final ArchRule onlyListedClassesStartThreads =
+            noClasses()
+                    .that()
+                    .haveNameNotMatching(
+                            ".*\\.(CatalogWatches|HaproxyController|HostResolver|RunCommand|StatusServer)")
+                    .should()
+                    .accessTargetWhere(
+                            isJdkMember(
+                                    "Thread\\.(of\\w+|startVirtualThread|<init>)|Executors\\.new.*|(Timer|ForkJoinPool|\\w*ThreadPoolExecutor)\\.<init>"))
+                    .because("background work runs on a Loop");
+
+    /**
+     * Only the watches wait on their own threads, and only the status pages read the system time.
+     */
+    @ArchTest
+    static final ArchRule backgroundTasksUseOnlyTheirClock =
+            noClasses()
+                    .that()
+                    .haveNameNotMatching(
+                            ".*\\.(PublishedServices|ServiceWatch|StatusBoard|StatusServer)")
+                    .should()
+                    .accessTargetWhere(
+                            isJdkMember(
+                                    "System\\.(nanoTime|currentTimeMillis)|Instant\\.now|(InstantSource|Clock)\\.system.*|(Thread|TimeUnit)\\.sleep|LockSupport\\.parkNanos"));
+
     @ArchTest
     static final ArchRule dependsOnlyOnPublicApi =
             classes()
@@ -66,4 +97,13 @@ class ArchitectureTest {
                                     "ch.qos.logback..",
                                     "com.google.errorprone.annotations..",
                                     "org.jspecify.."));
+
+    private static DescribedPredicate<JavaAccess<?>> isJdkMember(String regex) {
+        var pattern = Pattern.compile("java\\.[a-z.]+(" + regex + ")");
+        return describe(
+                "the target is " + regex,
+                access ->
+                        pattern.matcher(access.getTargetOwner().getName() + "." + access.getName())
+                                .matches());
+    }
 }
