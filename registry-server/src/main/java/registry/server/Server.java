@@ -159,18 +159,19 @@ public final class Server implements ServerClient, AutoCloseable {
 
     /**
      * Returns a proposer that wakes the leader tasks whenever the catalog may have to be reconciled
-     * with gossip. This is the case after an agent has created its node, after a snapshot restore,
-     * and after a node or its serfHealth check has been deregistered.
+     * with gossip. This is the case after an agent has created or replaced its node, after a
+     * snapshot restore, and after a node or its serfHealth check has been deregistered.
      */
     private Proposer wakingLeaderTasks(Proposer log) {
         return new Proposer() {
             @Override
             public <R> R propose(Op<R> op) {
-                boolean createsAgentNode =
+                boolean isNewAgentNode =
                         op instanceof CatalogOp.Register register
-                                && register.createsAgentNode(store.current());
+                                && (register.createsAgentNode(store.current())
+                                        || register.changesAgentId(store.current()));
                 R result = log.propose(op);
-                if (createsAgentNode
+                if (isNewAgentNode
                         || op instanceof RestoreOp.Commit
                         || op instanceof CatalogOp.Deregister(CatalogDeregistration target)
                                 && target.serviceId().isEmpty()

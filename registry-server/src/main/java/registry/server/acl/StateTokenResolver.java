@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import registry.api.AclGrants;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
@@ -149,7 +150,8 @@ public final class StateTokenResolver implements TokenResolver {
         List<AclGrants.NodeIdentity> identities =
                 claims.stream()
                         .filter(claim -> claim.isTrusted() && ownsNode(state, claim, digest))
-                        .map(claim -> new AclGrants.NodeIdentity(claim.node(), datacenter))
+                        .flatMap(claim -> names(state, claim, digest))
+                        .map(name -> new AclGrants.NodeIdentity(name, datacenter))
                         .toList();
         if (identities.isEmpty()) {
             return AclTables.anonymous(state);
@@ -162,6 +164,19 @@ public final class StateTokenResolver implements TokenResolver {
                         ? AclGrants.NONE
                         : new AclGrants(List.of(), List.of(), identities, List.of());
         return AclTables.newToken("node " + identities.getFirst().nodeName(), "", "", grants, "");
+    }
+
+    /**
+     * Returns the member's name and, if its agent has been renamed, the previous name that is still
+     * bound to the token. Renaming a node requires {@code node:write} on both.
+     */
+    private static Stream<String> names(State state, Claim claim, String digest) {
+        Node sameId = CatalogTable.nodeById(state, claim.nodeId());
+        return sameId != null
+                        && !sameId.node().equalsIgnoreCase(claim.node())
+                        && digest.equals(AclTables.boundTo(state, sameId.node()))
+                ? Stream.of(claim.node(), sameId.node())
+                : Stream.of(claim.node());
     }
 
     /**

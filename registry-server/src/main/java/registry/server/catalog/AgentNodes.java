@@ -68,8 +68,9 @@ record AgentNodes(Tx tx) {
     private void expireResults(Node node) {
         HealthCheck serf = CatalogTable.check(tx, node.node(), HealthCheck.SERF_HEALTH);
         for (HealthCheck check : List.copyOf(CatalogTable.checksOn(tx, node.node()))) {
+            // The indexes are equal after a snapshot restore.
             if (serf != null
-                    && check.modifyIndex() < serf.modifyIndex()
+                    && check.modifyIndex() <= serf.modifyIndex()
                     && !check.status().equals(HealthCheck.CRITICAL)) {
                 new CatalogChanges(tx)
                         .put(
@@ -77,7 +78,8 @@ record AgentNodes(Tx tx) {
                                 check.with(c -> {
                                     c.status = HealthCheck.CRITICAL;
                                     c.output = HealthCheck.OUTDATED_OUTPUT;
-                                    c.since = null;
+                                    // The agent compares its results with this time.
+                                    c.since = serf.since();
                                 }));
             }
         }

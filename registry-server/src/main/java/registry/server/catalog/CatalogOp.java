@@ -2,6 +2,7 @@ package registry.server.catalog;
 
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
+import registry.api.Node;
 import registry.server.state.Op;
 import registry.server.state.StateView;
 import registry.server.state.Tx;
@@ -32,6 +33,15 @@ public sealed interface CatalogOp extends Op<Boolean> {
                     && !registration.id().isEmpty()
                     && !CatalogTable.hasSerfHealth(state, node)
                     && (!registration.skipNodeUpdate() || CatalogTable.node(state, node) == null);
+        }
+
+        /** Returns whether this registration gives an existing node the ID of another agent. */
+        public boolean changesAgentId(StateView state) {
+            Node node = CatalogTable.node(state, registration.node());
+            return byAgent
+                    && !registration.skipNodeUpdate()
+                    && node != null
+                    && !node.id().equalsIgnoreCase(registration.id());
         }
 
         @Override

@@ -151,16 +151,18 @@ public final class CatalogMembers implements MembershipView {
      */
     static boolean isNewInstallation(StateView catalog, Node node, Peer member) {
         String bound = AclTables.boundTo(catalog, node.node());
-        boolean hasOtherId =
-                !node.id().isEmpty()
-                        && !member.id().isEmpty()
-                        && !node.id().equals(Keys.fold(member.id()));
         return hasAgent(catalog, node)
                 && catalog.index(IndexKeys.awaited(node.node())) == 0
-                && (hasOtherId
+                && (hasOtherId(node, member)
                         || bound != null
                                 && !bound.equals(
                                         member.metadata().getOrDefault(NODE_TOKEN, bound)));
+    }
+
+    static boolean hasOtherId(Node node, Peer member) {
+        return !node.id().isEmpty()
+                && !member.id().isEmpty()
+                && !node.id().equals(Keys.fold(member.id()));
     }
 
     private static boolean hasAgent(StateView catalog, Node node) {

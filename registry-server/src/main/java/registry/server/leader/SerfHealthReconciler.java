@@ -24,7 +24,6 @@ import registry.api.compat.ConsulVersion;
 import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.server.acl.AclTables;
-import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
@@ -271,10 +270,7 @@ public final class SerfHealthReconciler {
                 return;
             }
             rejectForeignId(state, member);
-            log.info(
-                    "member was reinstalled, deregistering its previous node: name={}",
-                    member.name());
-            catalog.remove(new CatalogDeregistration("", node.node(), "", ""));
+            retire(state, node, member);
             node = null;
         }
         boolean sameNode =
@@ -305,6 +301,20 @@ public final class SerfHealthReconciler {
                         service,
                         List.of(SerfHealth.passing(member.name())),
                         sameNode));
+    }
+
+    /**
+     * Lets a new installation replace a failed node. If their IDs differ, the node is only marked
+     * critical, and the next registration replaces it atomically. A deregistration could arrive
+     * after the new agent's own registration and delete the new node.
+     */
+    private void retire(State state, Node node, MembershipView.Peer member) {
+        log.info("member was reinstalled, replacing its previous node: name={}", member.name());
+        if (!CatalogMembers.hasOtherId(node, member)) {
+            catalog.remove(new CatalogDeregistration("", node.node(), "", ""));
+        } else if (!HealthCheck.CRITICAL.equals(serfHealth(state, node.node()))) {
+            catalog.addMember(asCritical(node));
+        }
     }
 
     /**
@@ -353,8 +363,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Rejects a member that would take over the node of another agent. This happens if a node with
-     * a different name already has the member's ID and is bound to another agent's token.
+     * Rejects a member that would rename a node that is bound to a token. Node IDs and digests are
+     * public, so only the agent's authenticated registration may rename such a node.
      */
     private static void rejectForeignId(State state, MembershipView.Peer member) {
         Node sameId = CatalogTable.nodeById(state, member.id());
@@ -362,14 +372,12 @@ public final class SerfHealthReconciler {
             return;
         }
         String node = sameId.node();
-        String bound = AclTables.boundTo(state, node);
-        if (bound != null
-                && !bound.equals(member.metadata().get(StateTokenResolver.NODE_METADATA_KEY))) {
+        if (AclTables.boundTo(state, node) != null) {
             throw ApiException.rejected(
-                    "node ID %s already belongs to node %s, which is bound to a different "
-                            + "agent's token. If the node was renamed, deregister its old name "
-                            + "from the catalog. If two hosts share this ID, give each a unique "
-                            + "node_id",
+                    "node ID %s already belongs to node %s, which is bound to an agent's token. "
+                            + "If the node was renamed and its agent does not register the new "
+                            + "name, deregister the old name from the catalog. If two hosts "
+                            + "share this ID, give each a unique node_id",
                     member.id(), node);
         }
     }
@@ -383,9 +391,11 @@ public final class SerfHealthReconciler {
 
     private void markCritical(Node node) {
         log.info("member failed, marking health critical: name={}", node.node());
-        registrations.add(
-                CatalogRegistration.on(
-                        node, null, List.of(SerfHealth.critical(node.node())), true));
+        registrations.add(asCritical(node));
+    }
+
+    private static CatalogRegistration asCritical(Node node) {
+        return CatalogRegistration.on(node, null, List.of(SerfHealth.critical(node.node())), true);
     }
 
     private void deregister(String name, String reason) {

@@ -316,11 +316,32 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void agentMayRenameItsNode() {
+    void memberThatCopiesIdAndDigestCannotRenameNode() {
+        announce("evil", WEB, "first");
+        awaitReconciliation();
+
+        assertThat(CatalogTable.node(state(), "evil")).isNull();
+        assertThat(writes("first", "web")).isTrue();
+    }
+
+    @Test
+    void onlyTheAgentsTokenRenamesBoundNode() {
+        assertThat(writes("first", "web")).isTrue();
+        String renamed =
+                "{\"Node\": \"renamed\", \"ID\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(WEB);
+        test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
         test.members.forget("web");
+        announce("renamed", WEB, "second");
+        assertThatThrownBy(() -> TokenContext.as("second", () -> test.registerAsAgent(renamed)))
+                .hasMessageContaining("Permission denied");
+
         announce("renamed", WEB, "first");
+        awaitReconciliation();
+        TokenContext.as("first", () -> test.registerAsAgent(renamed));
+
         awaitBound("renamed", "first");
         assertThat(CatalogTable.node(state(), "web")).isNull();
+        assertThat(CatalogTable.check(state(), "renamed", "disk")).isNotNull();
     }
 
     @Test

@@ -2,6 +2,7 @@ package registry.server.leader;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -26,8 +27,8 @@ import registry.server.state.Tx;
 
 /**
  * Applies the commands that a host's agents and the leader propose, in random order, while the host
- * fails, returns, is renamed and is reinstalled. After each command, the catalog must match a
- * model.
+ * fails, returns, is renamed and is reinstalled, and snapshots are restored. After each command,
+ * the catalog must match a model.
  */
 class NodeOwnershipTest {
     private State state;
@@ -66,8 +67,22 @@ class NodeOwnershipTest {
         }
     }
 
+    @Test
+    void outdatedResultHasTheTimeOfTheFailure() {
+        state = State.empty();
+        name = "host";
+        install(new Random(1));
+        register(null, List.of(SerfHealth.passing(name).with(c -> c.checkId = "disk")));
+        Instant failure = Instant.parse("2026-03-01T10:00:00Z");
+        register(null, List.of(SerfHealth.critical(name).with(c -> c.since = failure)));
+
+        markAlive();
+
+        assertThat(CatalogTable.check(state, name, "disk").since()).isEqualTo(failure);
+    }
+
     private String act(Random random, int step) {
-        switch (random.nextInt(6)) {
+        switch (random.nextInt(7)) {
             case 0 -> {
                 fail();
                 return "fail";
@@ -86,6 +101,14 @@ class NodeOwnershipTest {
                 install(random);
                 register(null, List.of());
                 return "reinstall";
+            }
+            case 4 -> {
+                apply(new RestoreChecks());
+                if (hasFailed()) {
+                    // The restored indexes no longer show which results followed the failure.
+                    confirmed.clear();
+                }
+                return "restore";
             }
             default -> {
                 String service = "web" + random.nextInt(3);
@@ -135,6 +158,17 @@ class NodeOwnershipTest {
         @Override
         public Boolean apply(Tx tx) {
             tx.put(SessionTable.SESSIONS, new SessionRow(session, 0, 0));
+            return true;
+        }
+    }
+
+    /** Gives all checks the same index, as a snapshot restore does. */
+    private record RestoreChecks() implements Op<Boolean> {
+        @Override
+        public Boolean apply(Tx tx) {
+            for (HealthCheck check : List.copyOf(tx.table(CatalogTable.CHECKS).rows().values())) {
+                tx.put(CatalogTable.CHECKS, check.with(c -> c.modifyIndex = tx.index()));
+            }
             return true;
         }
     }

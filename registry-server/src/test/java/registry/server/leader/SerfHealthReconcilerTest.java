@@ -231,6 +231,22 @@ class SerfHealthReconcilerTest {
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
 
+    /** A separate deregistration could delete the node that the new agent has just registered. */
+    @Test
+    void replacesFailedNodeWithOneCommand() {
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
+        await().until(() -> health("n2").contains("\"passing\""));
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED, NODE_ID);
+        await().until(() -> health("n2").contains("\"critical\""));
+        long index = test.consensus.index();
+
+        String fresh = "11111111-2222-3333-4444-555555555599";
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, fresh);
+
+        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
+        assertThat(test.consensus.index()).isEqualTo(index + 1);
+    }
+
     /**
      * A stale node ID in the catalog must be replaced with the member's ID. IDs become stale if
      * hosts are reinstalled and an earlier snapshot is then restored. The members inherit no
