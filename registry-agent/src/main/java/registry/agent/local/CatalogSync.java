@@ -100,6 +100,7 @@ final class CatalogSync implements AutoCloseable {
     private int backgroundPushes;
     private boolean started;
     private @Nullable Consumer<List<HealthCheck>> beforeFirstSync;
+    private Consumer<List<HealthCheck>> beforeEachSync = _ -> {};
 
     /**
      * Whether a full sync has run. Until then, a result that was loaded from disk may be older than
@@ -142,10 +143,15 @@ final class CatalogSync implements AutoCloseable {
      *
      * @param beforeFirstSync called once with this node's checks as they appear in the catalog,
      *     before the first full sync overwrites them
+     * @param beforeEachSync called with those checks in every full sync, after {@code
+     *     beforeFirstSync}
      */
-    void start(Consumer<List<HealthCheck>> beforeFirstSync) {
+    void start(
+            Consumer<List<HealthCheck>> beforeFirstSync,
+            Consumer<List<HealthCheck>> beforeEachSync) {
         loop.execute(() -> {
             this.beforeFirstSync = beforeFirstSync;
+            this.beforeEachSync = beforeEachSync;
             started = true;
             nextFullSyncNanos = clock.nanos();
         });
@@ -367,6 +373,7 @@ final class CatalogSync implements AutoCloseable {
             beforeFirstSync.accept(entries.checks());
             beforeFirstSync = null;
         }
+        beforeEachSync.accept(entries.checks());
         mergeIntoLocalState();
         hasSynced = true;
         markAllDirty();

@@ -151,15 +151,26 @@ final class LocalCheck {
     }
 
     /**
-     * Returns the result with which the check continues if its restored result is outdated. Returns
-     * null if the result may stay: it is critical, it has been replaced since startup, or the check
-     * is configured to start as passing.
+     * Returns whether the catalog has marked this check as outdated because of a node failure that
+     * is later than the check's last result. An alias check has no result of its own.
+     */
+    boolean predatesFailure(HealthCheck inCatalog) {
+        Instant failure = inCatalog.since();
+        return inCatalog.status().equals(HealthCheck.CRITICAL)
+                && inCatalog.output().equals(HealthCheck.OUTDATED_OUTPUT)
+                && !view.type().equals("alias")
+                && failure != null
+                && failure.toEpochMilli() > resultMillis;
+    }
+
+    /**
+     * Returns the result with which the check continues if its result is outdated. Returns null if
+     * the result may stay: it is critical, or the check is configured to start as passing.
      */
     @Nullable CheckResult insteadOfOutdatedResult() {
         String initial = definition.status().isEmpty() ? HealthCheck.CRITICAL : definition.status();
         boolean isOutdated =
-                restored
-                        && hasResult
+                hasResult
                         && !definition.type().isEmpty()
                         && !view.status().equals(HealthCheck.CRITICAL)
                         && !initial.equals(HealthCheck.PASSING);

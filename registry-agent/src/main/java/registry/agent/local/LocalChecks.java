@@ -273,7 +273,7 @@ final class LocalChecks implements AutoCloseable {
         }
         for (LocalCheck check : localTables.allChecks()) {
             if (!current.contains(check.id())) {
-                update(check, check::insteadOfOutdatedResult, true);
+                update(check, () -> check.restored ? check.insteadOfOutdatedResult() : null, true);
             }
         }
         for (HealthCheck catalogCheck : inCatalog) {
@@ -284,6 +284,27 @@ final class LocalChecks implements AutoCloseable {
             }
         }
         updateAliases();
+    }
+
+    /**
+     * Discards the results from before a failure that this agent has outlived, such as a partition.
+     * Anti-entropy would otherwise publish them again. A check with an interval runs immediately.
+     */
+    void discardOutdatedResults(List<HealthCheck> inCatalog) {
+        for (HealthCheck entry : inCatalog) {
+            LocalCheck check = localTables.checkEntry(entry.checkId());
+            if (check != null
+                    && update(
+                            check,
+                            () ->
+                                    check.predatesFailure(entry)
+                                            ? check.insteadOfOutdatedResult()
+                                            : null,
+                            true)) {
+                restart(check);
+                updateAliases();
+            }
+        }
     }
 
     private void updateStatus(LocalCheck check, CheckResult newResult) {

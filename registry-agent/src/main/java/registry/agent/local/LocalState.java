@@ -150,7 +150,7 @@ public final class LocalState implements AutoCloseable {
      */
     public void startSync() {
         reaper.start();
-        catalogSync.start(localChecks::restoreFailures);
+        catalogSync.start(localChecks::restoreFailures, localChecks::discardOutdatedResults);
     }
 
     /**

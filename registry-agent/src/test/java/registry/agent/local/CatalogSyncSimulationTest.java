@@ -116,7 +116,7 @@ class CatalogSyncSimulationTest {
                 catalog.beforeWrite = this::checkOrder;
             }
             sync.onRejections(all -> rejections = all);
-            sync.start(checks -> {});
+            sync.start(_ -> {}, _ -> {});
             for (int steps = random.nextInt(5, 60); steps > 0; steps--) {
                 changeLocalState();
                 if (hasOtherWriters) {

@@ -11,6 +11,7 @@ import static registry.rpc.acl.Authorizer.ALLOW_ALL;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -96,6 +97,61 @@ class CatalogSyncTest {
         servers.deregisterExternally("n1", "", "");
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").size() == 2 && servers.node("n1") != null);
+    }
+
+    @Test
+    void doesNotRepublishResultsFromBeforeTheNodeFailed() throws Exception {
+        LocalState state =
+                open(
+                        files(
+                                Checks.ttl("dead", TTL),
+                                Checks.ttl("alive", TTL),
+                                Checks.ttl("exempt", TTL, "passing")));
+        List<String> ids = List.of("dead", "alive", "exempt");
+        ids.forEach(id -> state.updateTtl(ALLOW_ALL, id, "passing", ""));
+        ids.forEach(this::awaitPassing);
+        clock.advance(Duration.ofSeconds(10));
+        Instant failure = clock.now();
+        clock.advance(Duration.ofSeconds(10));
+        state.updateTtl(ALLOW_ALL, "alive", "passing", "");
+
+        expireInCatalog(failure, ids);
+
+        awaitPassing("alive");
+        awaitPassing("exempt");
+        assertThat(servers.status("n1", "dead")).isEqualTo("critical");
+        assertThat(state.checks().get("dead").output()).isEqualTo(HealthCheck.OUTDATED_OUTPUT);
+        state.updateTtl(ALLOW_ALL, "dead", "passing", "");
+        awaitPassing("dead");
+    }
+
+    @Test
+    void runsCheckAgainWhenItsResultIsOutdated() throws Exception {
+        Path runs = dir.resolve("runs");
+        open(files(Checks.script("script", Duration.ofHours(1), "echo run >> " + runs)));
+        awaitPassing("script");
+        clock.advance(Duration.ofSeconds(10));
+
+        expireInCatalog(clock.now(), List.of("script"));
+
+        awaitPassing("script");
+        assertThat(runs).hasContent("run\nrun");
+    }
+
+    private void awaitPassing(String checkId) {
+        await().atMost(20, SECONDS).until(() -> servers.status("n1", checkId).equals("passing"));
+    }
+
+    /** Changes the checks as the leader does when a failed node returns. */
+    private void expireInCatalog(Instant failure, List<String> checkIds) {
+        HealthCheck[] outdated =
+                checkIds.stream()
+                        .map(servers.checks("n1")::get)
+                        .map(check ->
+                                ServiceMapper.withResult(
+                                        check, "critical", failure, HealthCheck.OUTDATED_OUTPUT))
+                        .toArray(HealthCheck[]::new);
+        servers.registerExternally("n1", null, outdated);
     }
 
     @Test
