@@ -143,6 +143,16 @@ public final class PeerConnection {
         }
 
         /**
+         * Keeps the memory reserved even if the connection closes. The handler must call this
+         * method on the reader thread, and must later respond or call {@link #release}.
+         */
+        public void retain() {
+            if (permit != null) {
+                permits.remove(permit);
+            }
+        }
+
+        /**
          * Discards the body and frees its memory before the reply. A handler calls this method when
          * it has charged a long-running request to another pool.
          */
@@ -280,7 +290,7 @@ public final class PeerConnection {
     private final LongConsumer onResize;
     private final SendQueue queue;
 
-    /** The quota permits of the requests that have not been replied to yet. */
+    /** The quota permits of unfinished requests that are released when the connection closes. */
     private final Set<ClientQuota.Permit> permits = ConcurrentHashMap.newKeySet();
 
     private final ConcurrentHashMap<Long, Pending> pending = new ConcurrentHashMap<>();

@@ -186,6 +186,7 @@ public final class RpcServer implements PeerConnection.Handler {
                     ApiException.Kind.OVERLOADED, "too many pending RPC writes, try again later");
         }
         ServerRequest serverRequest = withAgent(request, frame);
+        request.retain();
         FairScheduler.REQUESTS.execute(
                 serverRequest.client(),
                 WRITE_THREADS,
@@ -200,6 +201,7 @@ public final class RpcServer implements PeerConnection.Handler {
                                             () -> apply(frame, serverRequest)));
                         }
                     } finally {
+                        request.release();
                         writePermits.release();
                     }
                 });
@@ -350,7 +352,8 @@ public final class RpcServer implements PeerConnection.Handler {
          *
          * @param running the reads in progress on the connection, by attempt ID. This read removes
          *     itself from the map when it ends.
-         * @param permit the read's memory, which is released when the read ends
+         * @param permit the read's memory, which is released when {@link #run} returns. A canceled
+         *     read still holds its request while it is queued or running.
          * @param knownIndex the index that the response must exceed, or 0 to accept any response
          */
         RemoteRead(
@@ -370,6 +373,15 @@ public final class RpcServer implements PeerConnection.Handler {
 
         @Override
         public void run() {
+            try {
+                respond();
+            } finally {
+                running.remove(id, this);
+                permit.close();
+            }
+        }
+
+        private void respond() {
             reading.run();
             // Clear the interrupt status, so that it cannot disrupt the following write to a
             // connection that other requests share.
@@ -378,7 +390,6 @@ public final class RpcServer implements PeerConnection.Handler {
                 request.reply(encodeResult(serverRequest.route().name(), this::firstFrame));
             }
             writing.run();
-            end();
         }
 
         /** Returns the encoded response, or only its header if the body is fetched in chunks. */
@@ -395,11 +406,6 @@ public final class RpcServer implements PeerConnection.Handler {
             }
         }
 
-        private void end() {
-            running.remove(id, this);
-            permit.close();
-        }
-
         byte[] nextChunk() {
             return encodeResult(serverRequest.route().name(), () -> RpcCodec.chunk(chunks.read()));
         }
@@ -407,7 +413,7 @@ public final class RpcServer implements PeerConnection.Handler {
         void cancel() {
             reading.cancel(true);
             writing.cancel(true);
-            end();
+            running.remove(id, this);
             request.reject("dropped");
         }
     }

@@ -1,0 +1,102 @@
+package registry.server.rpc;
+
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
+import registry.api.KvWrite;
+import registry.api.json.Json;
+import registry.common.limit.MemoryPool;
+import registry.rpc.ApiResponse;
+import registry.rpc.Datacenters;
+import registry.rpc.RemoteServer;
+import registry.rpc.RetryState;
+import registry.rpc.RpcProtocols;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Transport;
+import registry.server.ServerRoutes;
+import registry.server.TestServer;
+import registry.server.kv.KvEndpoint;
+
+@Isolated("The memory pools are shared by the whole process.")
+class RpcServerTest {
+    private static final String LEADER = "127.0.0.1:8300";
+    private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+
+    /** A leader whose requests ignore interrupts and run until the test ends them. */
+    private static final class SlowLeader implements ServerClient {
+        final CompletableFuture<ApiResponse> response = new CompletableFuture<>();
+        volatile boolean isCalled;
+
+        @Override
+        public ApiResponse call(ServerRequest request) {
+            isCalled = true;
+            return response.join();
+        }
+
+        @Override
+        public String leader() {
+            return LEADER;
+        }
+
+        @Override
+        public List<String> peers() {
+            return List.of(LEADER);
+        }
+    }
+
+    private final SlowLeader leader = new SlowLeader();
+    @AutoClose private final Transport transport = new Transport(() -> "", null);
+
+    @AutoClose
+    private final LeaderForwarder forwarder =
+            new LeaderForwarder(
+                    leader, transport, "n1", LEADER, Datacenters.NONE, ServerRoutes::find);
+
+    @Test
+    void chargesCanceledReadUntilItEnds() throws IOException {
+        assertChargedUntilEnd(MemoryPool.RPC_READS, ServerRequest.of(KvEndpoint.GET, "a"));
+    }
+
+    @Test
+    void chargesWriteOfClosedConnectionUntilItEnds() throws IOException {
+        var write = new KvWrite(KvWrite.Verb.SET, "a", new byte[100_000], 0, 0, null);
+        assertChargedUntilEnd(MemoryPool.RPC_REQUESTS, TestServer.request(write));
+    }
+
+    private void assertChargedUntilEnd(MemoryPool pool, ServerRequest request) throws IOException {
+        await().until(() -> isUnused(pool));
+        transport.serve(forwarder.service());
+        InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
+        try {
+            try (var client = new Transport(() -> "", null)) {
+                PeerDialer peer =
+                        client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+                await().until(() -> peer.connection() != null);
+                var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
+                new TestServer.Pending(
+                        () -> new RemoteServer("n1", peer, false).send(request, retry));
+                await().until(() -> leader.isCalled);
+            }
+            await().during(Duration.ofMillis(500)).until(() -> !isUnused(pool));
+        } finally {
+            leader.response.complete(ApiResponse.json(Json.write(true)));
+        }
+        await().until(() -> isUnused(pool));
+    }
+
+    private static boolean isUnused(MemoryPool pool) {
+        try (var wholeShare = pool.tryReserve(LOOPBACK, pool.clientShare())) {
+            return wholeShare != null;
+        }
+    }
+}
