@@ -183,6 +183,14 @@ class PermissionsTest {
         all.add(writes(register, "", unchanged + "\"Service\":{\"Service\":\"web\"}}", WEB));
         String renamed = "\"Service\":{\"ID\":\"web\",\"Service\":\"other\"}}";
         all.add(writes(register, "", unchanged + renamed, WEB, rule("service", "other", "write")));
+        String reserved = "\"Service\":{\"ID\":\"Consul\",\"Service\":\"web\"}}";
+        all.add(
+                writes(
+                        register,
+                        "",
+                        unchanged + reserved,
+                        WEB,
+                        rule("service", "consul", "write")));
         all.add(writes(register, "", unchanged + "\"Checks\":[{\"Name\":\"new\"}]}", NODE));
         String stolen = "\"Checks\":[{\"CheckID\":\"web-check\",\"ServiceID\":\"db\"}]}";
         all.add(writes(register, "", unchanged + stolen, WEB, rule("service", "db", "write")));

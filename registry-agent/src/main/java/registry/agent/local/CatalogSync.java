@@ -1,6 +1,7 @@
 package registry.agent.local;
 
 import static registry.agent.local.LocalTables.NODE;
+import static registry.agent.local.LocalTables.SERVICE_CONSUL;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,6 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.api.NodeService;
 import registry.common.limit.LogRateLimiter;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
@@ -392,9 +394,11 @@ final class CatalogSync implements AutoCloseable {
     private void mergeIntoLocalState() {
         synchronized (localTables) {
             takeLocalChanges();
-            if (!localTables.hasGroup(LocalTables.SERVICE_CONSUL)) {
+            NodeService consul = copy.entry(SERVICE_CONSUL).service();
+            if (!localTables.hasGroup(SERVICE_CONSUL)
+                    && (consul == null || consul.service().equals(SERVICE_CONSUL))) {
                 // The leader registers this service for each server, so do not deregister it.
-                copy.apply(new CatalogWrite.Deregister(LocalTables.SERVICE_CONSUL, ""));
+                copy.apply(new CatalogWrite.Deregister(SERVICE_CONSUL, ""));
             }
             for (String group : localTables.groups()) {
                 Push push = inFlight.get(group);

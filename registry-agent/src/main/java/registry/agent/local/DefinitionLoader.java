@@ -9,6 +9,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckResult;
 import registry.agent.check.TtlCheck;
@@ -33,6 +35,8 @@ record DefinitionLoader(
         LocalStore store,
         LocalChecks localChecks,
         Clock clock) {
+    private static final Logger log = LoggerFactory.getLogger(DefinitionLoader.class);
+
     private static final String RESULT_LOST_OUTPUT =
             "The agent's database was repaired and the last status of this check "
                     + "was lost. Waiting for the next TTL update.";
@@ -67,6 +71,14 @@ record DefinitionLoader(
             created.addAll(Objects.requireNonNull(changeSet).created());
         }
         for (CheckDefinition check : stored.checks()) {
+            if (check.isScript() && !config.enableScripts()) {
+                log.warn(
+                        "removed script check that was registered through the API, because "
+                                + "enable_script_checks is false: check=\"{}\"",
+                        check.id());
+                changes.deleteCheck(check.id());
+                continue;
+            }
             LocalCheck existing = localTables.checkEntry(check.id());
             boolean fromFile = existing != null && existing.belongsTo(check.serviceId());
             var registrant = Registrant.startup(MaintenanceMode.sourceOfStored(check));

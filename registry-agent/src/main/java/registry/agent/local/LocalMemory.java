@@ -46,6 +46,11 @@ record LocalMemory(LocalTables tables, CheckScheduler scheduler, long maxBytes) 
      * @throws ApiException REFUSED if there is not enough memory
      */
     void admit(@Nullable ServiceDefinition service, List<CheckDefinition> checks) {
+        admitWithFinalIds(service, checks.stream().map(tables::withUniqueId).toList());
+    }
+
+    private void admitWithFinalIds(
+            @Nullable ServiceDefinition service, List<CheckDefinition> checks) {
         long growth = 0;
         if (service != null) {
             LocalService old = tables.serviceEntry(service.id());
@@ -54,10 +59,10 @@ record LocalMemory(LocalTables tables, CheckScheduler scheduler, long maxBytes) 
         Set<LocalCheck> replaced = new HashSet<>();
         for (CheckDefinition check : checks) {
             growth += checkBytes(check);
-            tables.checksDefinedAs(check.id()).stream()
-                    .filter(old -> old.belongsTo(check.serviceId()))
-                    .findFirst()
-                    .ifPresent(replaced::add);
+            LocalCheck old = tables.checkEntry(check.id());
+            if (old != null) {
+                replaced.add(old);
+            }
         }
         growth -= replaced.stream().mapToLong(this::bytes).sum();
         if (growth > 0 && (usedBytes() + growth > maxBytes || MemoryPool.isHeapNearlyFull(0))) {
@@ -71,7 +76,7 @@ record LocalMemory(LocalTables tables, CheckScheduler scheduler, long maxBytes) 
     /** Admits a maintenance check like {@link #admit} if its reason is unusually long. */
     void admitMaintenance(CheckDefinition check) {
         if (check.notes().length() > SHORT_REASON_CHARS) {
-            admit(null, List.of(check));
+            admitWithFinalIds(null, List.of(check));
         }
     }
 

@@ -245,8 +245,7 @@ final class LocalTables {
      * are possible because a check's ID defaults to its name, and the catalog identifies a node's
      * checks by ID alone.
      */
-    @GuardedBy("this")
-    private CheckDefinition withUniqueId(CheckDefinition definition) {
+    synchronized CheckDefinition withUniqueId(CheckDefinition definition) {
         String qualifiedId = CheckIds.qualifiedId(definition);
         LocalCheck other = checks.get(definition.id());
         LocalCheck renamed = checks.get(qualifiedId);
@@ -511,6 +510,7 @@ final class LocalTables {
         if (service == null
                 || remoteService == null
                 || !service.definition.enableTagOverride()
+                || !service.definition.name().equals(remoteService.service())
                 || service.view.tags().equals(remoteService.tags())
                 || isServicePending) {
             return;

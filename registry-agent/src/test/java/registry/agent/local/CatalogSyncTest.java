@@ -86,6 +86,24 @@ class CatalogSyncTest {
     }
 
     @Test
+    void deregistersAnotherServiceWithTheConsulId() throws Exception {
+        servers.registerExternally("n1", NodeService.of("consul", "web", List.of(), null, 80));
+        open(NO_DEFINITIONS);
+
+        await().atMost(20, SECONDS).until(() -> servers.services("n1").isEmpty());
+    }
+
+    @Test
+    void ignoresCatalogTagsOfAnotherServiceWithTheSameId() throws Exception {
+        servers.registerExternally("n1", NodeService.of("web", "db", List.of("other"), null, 80));
+        open(files(service("web", "web", 80, List.of("a"), true)));
+
+        await().atMost(20, SECONDS)
+                .until(() -> servers.services("n1").get("web").service().equals("web"));
+        assertThat(servers.services("n1").get("web").tags()).containsExactly("a");
+    }
+
+    @Test
     void restoresEntriesDeletedFromCatalog() throws Exception {
         open(files(service("web", "web", Checks.ttl("t", TTL), Checks.ttl("u", TTL))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 2);

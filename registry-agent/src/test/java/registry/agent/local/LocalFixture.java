@@ -53,10 +53,16 @@ final class LocalFixture implements AutoCloseable {
     }
 
     static AgentConfig config(Duration checkUpdateInterval) {
+        return config(flags().put("check_update_interval", GoDuration.format(checkUpdateInterval)));
+    }
+
+    static ObjectNode flags() {
         ObjectNode flags = Json.mapper().createObjectNode();
         flags.put("node_name", "n1").put("bind_addr", "127.0.0.1").put("data_dir", "/unused");
-        flags.put("enable_local_script_checks", true)
-                .put("check_update_interval", GoDuration.format(checkUpdateInterval));
+        return flags.put("enable_local_script_checks", true);
+    }
+
+    static AgentConfig config(ObjectNode flags) {
         return ConfigLoader.load(new ConfigSources(false, List.of(), "", List.of(), flags))
                 .config();
     }

@@ -426,6 +426,25 @@ class LocalStateTest {
     }
 
     @Test
+    void removesStoredScriptChecksWhenScriptsAreDisabled() throws Exception {
+        var flags = LocalFixture.flags().put("enable_script_checks", true);
+        local.close();
+        local = new LocalFixture(dir, servers, clock, LocalFixture.config(flags), NO_DEFINITIONS);
+        var script = Checks.script("s", Duration.ofMinutes(1), "true");
+        local.state.addService(ALLOW_ALL, service("web", "web", script, ttl("t")), false);
+        local.close();
+        local = new LocalFixture(dir, servers, clock, LocalFixture.config(flags), NO_DEFINITIONS);
+        assertThat(local.state.checks()).containsOnlyKeys("s", "t");
+
+        open(NO_DEFINITIONS);
+
+        assertThat(state.checks()).containsOnlyKeys("t");
+        assertThat(local.store.load().checks())
+                .extracting(CheckDefinition::id)
+                .containsExactly("t");
+    }
+
+    @Test
     void updatesAliasBeforeRegistrationReturns() {
         add(service("db", "db"));
         add(service("web", "web", Checks.alias("al", "", "db")));

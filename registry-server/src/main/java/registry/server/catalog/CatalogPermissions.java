@@ -20,6 +20,8 @@ import registry.server.state.State;
  * documentation.
  */
 public final class CatalogPermissions {
+    private static final String SERVICE_CONSUL = "consul";
+
     private CatalogPermissions() {}
 
     /**
@@ -87,6 +89,10 @@ public final class CatalogPermissions {
         requireServiceWrite(state, caller, service.service());
         for (String destination : NodeService.proxyDestinations(service.kind(), service.proxy())) {
             requireServiceWrite(state, caller, destination);
+        }
+        if (Keys.fold(idOf(service)).equals(SERVICE_CONSUL)) {
+            // This ID belongs to the instance that the leader adds for a server.
+            caller.require(Permission.write(Resource.SERVICE, SERVICE_CONSUL));
         }
         Instance existing = CatalogTable.instance(state, node, idOf(service));
         if (existing != null) {

@@ -1,0 +1,38 @@
+package registry.agent.local;
+
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+import registry.agent.check.CheckDefinition;
+import registry.agent.check.CheckKind;
+import registry.agent.check.CheckScheduler;
+import registry.agent.check.Checks;
+import registry.common.tls.TlsFiles;
+
+class LocalMemoryTest {
+    private final CheckScheduler scheduler =
+            new CheckScheduler(CheckKind.ALL, new SplittableRandom(1), 4096, TlsFiles.NONE);
+
+    private final LocalTables tables = new LocalTables(LocalFixture.node(), source -> "");
+    private final LocalMemory exhausted = new LocalMemory(tables, scheduler, 0);
+
+    @Test
+    void creditsOnlyTheCheckThatIsReplaced() {
+        var registrant = Registrant.startup(LocalState.Source.API);
+        tables.putCheck(registrant, check("a", 10_000));
+        tables.putCheck(registrant, check("a@node", 100));
+
+        // A registration of "a" now replaces "a@node".
+        assertThatThrownBy(() -> exhausted.admit(null, List.of(check("a", 9_000))))
+                .hasMessageContaining("not enough heap memory");
+        assertThatCode(() -> exhausted.admit(null, List.of(check("a", 50))))
+                .doesNotThrowAnyException();
+    }
+
+    private static CheckDefinition check(String id, int notesLength) {
+        return Checks.check(id, check -> check.put("Notes", "n".repeat(notesLength)));
+    }
+}
