@@ -46,6 +46,14 @@
 
   <build>
     <plugins>
+      <!-- The tests need the distribution, so only Failsafe runs them. Surefire would select TestClusterIT by its prefix. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <configuration>
+          <skip>true</skip>
+        </configuration>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
