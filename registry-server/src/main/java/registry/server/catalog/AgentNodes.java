@@ -43,14 +43,18 @@ record AgentNodes(Tx tx) {
         if (node == null) {
             return;
         }
+        boolean isRenamed = !Keys.fold(node.node()).equals(Keys.fold(registration.node()));
+        if (isRenamed
+                && registration.skipNodeUpdate()
+                && CatalogTable.node(tx, registration.node()) != null) {
+            // The registration ignores its ID, so the caller needs no permission on that node.
+            return;
+        }
         if (hasFailed(node)
                 && registration.checks().stream().anyMatch(AgentNodes::isPassingSerfHealth)) {
             expireResults(node);
         }
-        boolean writesNode =
-                !registration.skipNodeUpdate()
-                        || CatalogTable.node(tx, registration.node()) == null;
-        if (writesNode && !Keys.fold(node.node()).equals(Keys.fold(registration.node()))) {
+        if (isRenamed) {
             rename(node, registration);
         }
     }
