@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
-import java.net.SocketTimeoutException;
+import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -167,32 +167,41 @@ class LimitsTest {
         String large = "GET /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nX: " + "x".repeat(1_000_000);
         long capacity = Runtime.getRuntime().maxMemory() / 32 / 4_000_000;
         var wires = new ArrayList<Wire>();
-        int status = 0;
         try (var many = TestApi.start("{\"limits\": {\"http_max_conns_per_client\": 1000}}")) {
-            for (int n = 0; n < 2 * capacity + 9 && status == 0; n++) {
+            for (int n = 0; n < 2 * capacity + 9; n++) {
                 Wire wire = many.wire();
                 wires.add(wire);
-                wire.send(large);
-                // The request headers are incomplete, so the server normally keeps waiting. It
-                // responds only when the headers buffered across these connections exceed its
-                // memory quota.
-                wire.socket.setSoTimeout(200);
                 try {
-                    status = wire.response().status();
-                } catch (SocketTimeoutException timeout) {
-                    assertThat(status).isZero();
+                    wire.send(large);
+                } catch (SocketException rejected) {
+                    // The server has responded and closed the connection before the last byte.
                 }
             }
-            assertThat(status).isEqualTo(503);
+            // The request headers are incomplete, so the server responds only when the headers
+            // buffered across these connections exceed its memory quota.
+            Wire rejected =
+                    await().atMost(20, SECONDS)
+                            .until(() -> firstWithResponse(wires), Objects::nonNull);
+            assertThat(rejected.response().status()).isEqualTo(503);
             assertThat(many.send("GET", "/v1/kv/x").status()).isEqualTo(404);
             for (Wire wire : wires) {
                 wire.close();
             }
             await().atMost(20, SECONDS)
+                    .ignoreExceptionsInstanceOf(SocketException.class)
                     .until(() ->
                             many.send("GET", "/v1/kv/x", "X: " + "x".repeat(900_000)).status()
                                     == 404);
         }
+    }
+
+    private static Wire firstWithResponse(List<Wire> wires) throws IOException {
+        for (Wire wire : wires) {
+            if (wire.socket.getInputStream().available() > 0) {
+                return wire;
+            }
+        }
+        return null;
     }
 
     @Test
