@@ -81,6 +81,24 @@ class NodeOwnershipTest {
         assertThat(CatalogTable.check(state, name, "disk").since()).isEqualTo(failure);
     }
 
+    @Test
+    void registrationThatSkipsItsNodeDoesNotAffectTheNodeWithItsId() {
+        state = State.empty();
+        name = "other";
+        install(new Random(1));
+        markAlive();
+        name = "host";
+        install(new Random(2));
+        register(null, List.of(SerfHealth.passing(name).with(c -> c.checkId = "disk")));
+        fail();
+
+        var forged = new Node(id, "other", "10.0.0.1", "dc1", null, null, null, 0, 0);
+        List<HealthCheck> checks = List.of(SerfHealth.passing("other"));
+        apply(new CatalogOp.Register(CatalogRegistration.on(forged, null, checks, true), true));
+
+        assertThat(CatalogTable.check(state, name, "disk").status()).isEqualTo(HealthCheck.PASSING);
+    }
+
     private String act(Random random, int step) {
         switch (random.nextInt(7)) {
             case 0 -> {
