@@ -77,6 +77,7 @@ import registry.server.upgrade.FeatureLevelOp;
  * {@link #VALID} and {@link #BODIES} so that the test can generate valid input for it. Set {@code
  * -Dregistry.seed} to repeat a soak run.
  */
+@Tag("verify")
 class ExtremeValuesTest {
     private static final int MIN_ROUNDS = 6;
     private static final int MAX_ROUNDS = 60;

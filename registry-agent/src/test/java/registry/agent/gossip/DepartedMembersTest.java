@@ -14,6 +14,7 @@ import static registry.agent.gossip.TestNode.statusOf;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -25,6 +26,7 @@ import registry.api.Member;
  * restarts.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("verify")
 class DepartedMembersTest {
     private static final Duration ONE_SECOND = Duration.ofSeconds(1);
 

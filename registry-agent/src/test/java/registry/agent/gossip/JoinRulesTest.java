@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -35,6 +36,7 @@ import registry.rpc.membership.MembershipView.State;
 
 /** Tests which nodes are admitted to a gossip cluster. The tests use real sockets. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("verify")
 class JoinRulesTest {
     /**
      * A period that is long enough for several attempts to reconnect to a failed member, or to a

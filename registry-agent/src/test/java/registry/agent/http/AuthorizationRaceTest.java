@@ -32,6 +32,7 @@ import registry.server.config.AclConfig;
  * removing its objects. The attackers have no token, or the token of another service. They may use
  * an ID while it is free, but must never change an object that the owner has created.
  */
+@Tag("verify")
 class AuthorizationRaceTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555501";
 

@@ -22,6 +22,7 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,6 +35,7 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /** Tests the API over TLS, with {@link RegistryClient} and with raw sockets. */
+@Tag("verify")
 class HttpsTest {
     private static final String BLOCKING_QUERY = "/v1/catalog/nodes?wait=300s&index=7";
     private static final ClientTls.Options OPTIONS =

@@ -11,6 +11,7 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.agent.CpuTime;
@@ -32,6 +33,7 @@ import registry.rpc.acl.ResolvedToken;
 import registry.rpc.filter.Filter;
 
 /** Tests that the parsers for HTTP input and configuration files run in about linear time. */
+@Tag("verify")
 class ParserComplexityTest {
     private static final List<String> QUERIES =
             List.of("a&", "a=1&", "&", "=", "+", "%41", "a%3D&", "%", "é");

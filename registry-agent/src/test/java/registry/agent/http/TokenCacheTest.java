@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
@@ -19,6 +20,7 @@ import registry.rpc.acl.ResolvedToken;
  * the servers accept unknown secrets. A client can then fill the cache by sending arbitrary
  * secrets.
  */
+@Tag("verify")
 class TokenCacheTest {
     /** The token secrets for which the agent has a blocking query in progress. */
     private final Set<String> watched = ConcurrentHashMap.newKeySet();

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.cli.CommandLine;
@@ -37,6 +38,7 @@ import registry.common.cli.Flags;
  * Tests the {@code registry tls} subcommands. The generated certificates are verified with the
  * JDK's certificate parser and path validator.
  */
+@Tag("verify")
 class TlsCommandsTest {
     private static final String SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
     private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";

@@ -30,6 +30,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.AclGrants;
@@ -48,6 +49,7 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 /** Tests auth methods, binding rules, login and logout on a server with a default-deny policy. */
+@Tag("verify")
 final class LoginTest {
     private static final String ROOT = "root";
     private static final String BAD_SIGNATURE = "verifies the JWT's signature";

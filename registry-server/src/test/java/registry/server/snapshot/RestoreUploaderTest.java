@@ -18,6 +18,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.ApiException;
@@ -31,6 +32,7 @@ import registry.server.fsm.Fsm;
 import registry.server.state.TableDef;
 
 /** Tests that a restore is atomic, reproduces the saved state, and never decreases an index. */
+@Tag("verify")
 class RestoreUploaderTest {
     @TempDir private Path dir;
 

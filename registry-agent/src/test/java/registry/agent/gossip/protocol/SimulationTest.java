@@ -72,7 +72,17 @@ class SimulationTest {
     @Test
     void shortOutageIsNotDetectedAsFailure() throws IOException {
         for (long seed = 1; seed <= Integer.getInteger("plans", 300); seed++) {
-            check(seed, RandomPlan.ofShortOutages(seed, seed % 10 == 0));
+            if (seed % 10 != 0) {
+                check(seed, RandomPlan.ofShortOutages(seed, false));
+            }
+        }
+    }
+
+    @Test
+    @Tag("verify")
+    void shortOutageInLargeClusterIsNotDetectedAsFailure() throws IOException {
+        for (long seed = 10; seed <= Integer.getInteger("plans", 300); seed += 10) {
+            check(seed, RandomPlan.ofShortOutages(seed, true));
         }
     }
 
