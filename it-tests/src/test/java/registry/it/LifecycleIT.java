@@ -77,14 +77,14 @@ final class LifecycleIT {
      */
     @Test
     void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
-        // Each of these threads must exist only once. The agent starts another pair for each
-        // remote datacenter that it connects to. Reading the names fails if any thread exits
-        // during the read.
+        // The agent starts another transport, with its own timer thread, for each remote
+        // datacenter that it connects to. Reading the names fails if any thread exits during the
+        // read.
         await().atMost(TIMEOUT)
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(() ->
                         assertThat(ProcessStats.threadNames(agent.pid()))
-                                .containsOnlyOnce("transport-timer", "rpc-timer"));
+                                .containsOnlyOnce("transport-timer"));
         assertThat(ProcessStats.listeningPorts(agent.pid()))
                 .as("HTTP, DNS, gossip, server")
                 .hasSize(4);
