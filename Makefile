@@ -66,7 +66,7 @@ run: ## start a demo: an agent, three backends, HAProxy and registry-haproxy
 
 test: ## run the unit tests, simulations, conformance tests and one cluster test; needs no root
 	@rm -rf target/test-reports
-	@echo "compiling and running the unit tests (a few minutes; the first build also downloads 200 MB)"
+	@echo "compiling and running the unit tests (up to ten minutes; the first build also downloads 200 MB)"
 	@$(STEP) unit $(MVN) package -Dregistry.excludedGroups=$(LONG),verify
 	@$(MAKE) -s build PACKAGED=yes
 	@echo "running the conformance tests and a cluster test"
@@ -81,7 +81,7 @@ verify-rest: test-programs lint build
 	@echo "running the unit tests that are slow or need other programs"
 	@$(STEP) unit-verify $(MVN) test -Dgroups=verify
 	@sh dev/earlier.sh target/earlier
-	@echo "running the integration tests (about ten minutes on two cores)"
+	@echo "running the integration tests (about 15 minutes on two cores)"
 	@$(STEP) integration $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests -Dregistry.excludedGroups=$(LONG),core
 	@$(STEP) --total
 
@@ -97,7 +97,7 @@ unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
 
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: about ten minutes on two cores")
+	@$(if $(T),:,echo "running the integration tests: about 15 minutes on two cores")
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## run the long randomized tests
