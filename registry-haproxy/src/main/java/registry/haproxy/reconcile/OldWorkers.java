@@ -123,7 +123,7 @@ final class OldWorkers {
                 }
             });
             if (!due.isEmpty()) {
-                closeInAll(master, oldPids, due.keySet());
+                master.forEachWorker(oldPids, (pid, old) -> close(old, pid, due.keySet()));
             }
             due.values().forEach(entry -> entry.closedWorkerPid = worker.pid());
         } catch (IOException e) {
@@ -187,25 +187,6 @@ final class OldWorkers {
     private static Map<String, List<Slot>> servers(Session worker) throws IOException {
         String reply = worker.send("show servers state");
         return reply.startsWith("Can't find the target PID") ? Map.of() : Slot.parse(reply);
-    }
-
-    /**
-     * Closes the connections to the servers in {@code due} in every old worker. If a worker fails
-     * to respond, the remaining workers are still processed before the exception is thrown.
-     */
-    private static void closeInAll(MasterCli master, List<Long> oldPids, Set<Server> due)
-            throws IOException {
-        IOException failure = null;
-        for (long pid : oldPids) {
-            try {
-                close(master.worker(pid), pid, due);
-            } catch (IOException e) {
-                failure = e;
-            }
-        }
-        if (failure != null) {
-            throw failure;
-        }
     }
 
     private static void close(Session worker, long pid, Set<Server> due) throws IOException {

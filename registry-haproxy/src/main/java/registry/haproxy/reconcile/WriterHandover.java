@@ -92,15 +92,16 @@ final class WriterHandover {
             throws IOException {
         MasterCli.Processes processes = master.processes();
         long currentPid = current.info("Pid");
-        boolean done = !processes.isReplacing(currentPid);
-        for (long pid : processes.oldExcept(currentPid)) {
-            Session worker = master.worker(pid);
-            for (String stream : streams(worker, backend)) {
-                worker.send("shutdown session " + stream);
-                done = false;
-            }
-        }
-        return done;
+        List<String> closed = new ArrayList<>();
+        master.forEachWorker(
+                processes.oldExcept(currentPid),
+                (_, worker) -> {
+                    for (String stream : streams(worker, backend)) {
+                        worker.send("shutdown session " + stream);
+                        closed.add(stream);
+                    }
+                });
+        return closed.isEmpty() && !processes.isReplacing(currentPid);
     }
 
     /**

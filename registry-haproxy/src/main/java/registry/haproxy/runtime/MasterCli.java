@@ -93,6 +93,30 @@ public record MasterCli(Session socket) {
         return command -> socket.send("@!" + pid + " " + command);
     }
 
+    /** An action on one worker. */
+    public interface WorkerAction {
+        void run(long pid, Session worker) throws IOException;
+    }
+
+    /**
+     * Runs an action on each of the given workers, including the ones after a worker that fails.
+     *
+     * @throws IOException the last failure, after all workers have been tried
+     */
+    public void forEachWorker(List<Long> pids, WorkerAction action) throws IOException {
+        IOException failure = null;
+        for (long pid : pids) {
+            try {
+                action.run(pid, worker(pid));
+            } catch (IOException e) {
+                failure = e;
+            }
+        }
+        if (failure != null) {
+            throw failure;
+        }
+    }
+
     /**
      * Returns the first error from the last configuration load. HAProxy before 2.7 writes the error
      * only to its log. If no error is available, returns a message that refers the user to that
