@@ -113,7 +113,7 @@ final class Http1Connections extends HttpConnectionFactory {
         @Override
         public void onClose(Throwable cause) {
             super.onClose(cause);
-            ((RequestHeaderParser) getParser()).release();
+            ((RequestHeaderParser) getParser()).onConnectionClosed();
         }
 
         @Override

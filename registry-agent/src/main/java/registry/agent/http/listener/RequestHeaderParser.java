@@ -1,5 +1,6 @@
 package registry.agent.http.listener;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.nio.ByteBuffer;
 import java.util.function.LongConsumer;
 import org.eclipse.jetty.http.HttpCompliance;
@@ -31,8 +32,13 @@ final class RequestHeaderParser extends HttpParser {
     private int fields;
     private long chargedBytes = STEP_BYTES;
     private final Object client;
-    private int allowedBytes = SMALL_HEADER_BYTES;
+    private volatile int allowedBytes = SMALL_HEADER_BYTES;
+
+    @GuardedBy("this")
     private ClientQuota.@Nullable Permit permit;
+
+    @GuardedBy("this")
+    private boolean isConnectionClosed;
 
     /**
      * Creates a parser.
@@ -65,12 +71,7 @@ final class RequestHeaderParser extends HttpParser {
         if (getHeaderLength() <= allowedBytes || ready) {
             return ready;
         }
-        release();
-        int next = 2 * getHeaderLength();
-        permit = MemoryPool.HTTP_HEADERS.tryReserve(client, (long) BYTES_PER_BYTE * next);
-        if (permit != null) {
-            allowedBytes = next;
-        } else {
+        if (!reserve(2 * getHeaderLength())) {
             buffer.position(buffer.limit());
             badMessage(new HttpException.RuntimeException(HttpStatus.SERVICE_UNAVAILABLE_503));
         }
@@ -88,7 +89,26 @@ final class RequestHeaderParser extends HttpParser {
         release();
     }
 
-    void release() {
+    /** Releases the reservation permanently. Any thread may call this, also during parsing. */
+    synchronized void onConnectionClosed() {
+        isConnectionClosed = true;
+        release();
+    }
+
+    /** Replaces the reservation. Returns false if the pool has no room for it. */
+    private synchronized boolean reserve(int headerBytes) {
+        release();
+        if (isConnectionClosed) {
+            return true;
+        }
+        permit = MemoryPool.HTTP_HEADERS.tryReserve(client, (long) BYTES_PER_BYTE * headerBytes);
+        if (permit != null) {
+            allowedBytes = headerBytes;
+        }
+        return permit != null;
+    }
+
+    private synchronized void release() {
         if (permit != null) {
             permit.close();
             permit = null;

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
+import registry.common.limit.MemoryPool;
 
 class RequestHeaderParserTest {
     private static final byte[] REQUEST =
@@ -40,6 +41,24 @@ class RequestHeaderParserTest {
         }
     }
 
+    /** An eviction or a disconnect can close the connection while its headers are being parsed. */
+    @Test
+    void reservesNoMemoryAfterConnectionIsClosed() {
+        var client = new Object();
+        var parser =
+                new RequestHeaderParser(handler, 4 << 20, HttpCompliance.RFC9110, client, _ -> {});
+        String headers = "GET / HTTP/1.1\r\nHost: a\r\nb: " + "x".repeat(100_000);
+        parser.parseNext(ByteBuffer.wrap(headers.getBytes(StandardCharsets.US_ASCII)));
+
+        parser.onConnectionClosed();
+        parser.parseNext(ByteBuffer.allocate(0));
+
+        MemoryPool pool = MemoryPool.HTTP_HEADERS;
+        try (var wholeShare = pool.tryReserve(client, pool.clientShare())) {
+            assertThat(wholeShare).isNotNull();
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"a:b\r\n", "Cookie: a=b\r\n", "a: \r\n", "a:\n", " ", ":"})
     void parsesHeadersInLinearTime(String part) {
@@ -53,7 +72,7 @@ class RequestHeaderParserTest {
                                 new RequestHeaderParser(
                                         handler, 4 << 20, HttpCompliance.RFC9110, "", _ -> {});
                         parser.parseNext(bytes.rewind());
-                        parser.release();
+                        parser.onConnectionClosed();
                     };
                 });
     }
