@@ -94,10 +94,10 @@ final class CompletionCommand {
     private Stream<String> complete(List<String> args, String current) {
         String previous = args.isEmpty() ? "" : args.getLast();
         if (previous.startsWith("-") && flags.takesValue(flagName(previous))) {
-            flags.parse(args.subList(0, args.size() - 1), true);
+            flags.parse(args.subList(0, args.size() - 1), Flags.Trailing.ALL);
             return flagValues(flagName(previous), current);
         }
-        flags.parse(args, true);
+        flags.parse(args, Flags.Trailing.ALL);
         if (!current.startsWith("-")) {
             return flags.arguments().isEmpty() ? firstArguments(current) : Stream.empty();
         }
@@ -132,7 +132,7 @@ final class CompletionCommand {
     private Stream<String> firstArguments(String prefix) {
         return switch (command) {
             case "completion" -> SHELLS.stream();
-            case "why" -> serviceNames();
+            case "services list", "why" -> serviceNames();
             case "force-leave" -> fieldValues("/v1/agent/members", "Name");
             case "kv get", "kv put", "kv delete", "kv export", "lock" -> keys(prefix);
             default -> Stream.empty();

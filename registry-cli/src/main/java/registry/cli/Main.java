@@ -23,6 +23,7 @@ import registry.cli.agent.DebugCommand;
 import registry.cli.agent.LocalAgentCommands;
 import registry.cli.agent.OfflineCommands;
 import registry.cli.catalog.CatalogCommands;
+import registry.cli.catalog.ServiceListCommand;
 import registry.cli.catalog.ServicesCommands;
 import registry.cli.client.AgentConnection;
 import registry.cli.cluster.KeyringCommands;
@@ -57,7 +58,7 @@ public final class Main {
      */
     private static final Pattern TRAILING_FLAG_COMMANDS =
             Pattern.compile(
-                    "acl check|catalog .*|checks history|kv get|members|snapshot inspect|status|validate|why");
+                    "acl check|catalog .*|checks history|kv get|members|services list|snapshot inspect|status|validate|why");
 
     // These lists define the sections of the top-level help. All other commands are listed under
     // "Operate the cluster".
@@ -159,6 +160,7 @@ public final class Main {
         ACTIONS.put("operator usage instances", OperatorCommands::usage);
         ACTIONS.put("reload", LocalAgentCommands::reload);
         ACTIONS.put("services deregister", ServicesCommands::deregister);
+        ACTIONS.put("services list", ServiceListCommand::run);
         ACTIONS.put("services register", ServicesCommands::register);
         ACTIONS.put("session destroy", SessionCommands::destroy);
         ACTIONS.put("session list", SessionCommands::list);
@@ -324,7 +326,7 @@ public final class Main {
         }
         Flags flags = COMMANDS.flags(name);
         try (var agent = new AgentConnection(flags, terminal)) {
-            if (flags.parse(args, allowsTrailingFlags(name))) {
+            if (flags.parse(args, trailingFlags(name))) {
                 // The agent checks its flags together with its configuration files.
                 if (!name.equals("agent")) {
                     Unsupported.checkFlags(flags, terminal);
@@ -368,8 +370,14 @@ public final class Main {
         }
     }
 
-    static boolean allowsTrailingFlags(String command) {
-        return TRAILING_FLAG_COMMANDS.matcher(command).matches();
+    static Flags.Trailing trailingFlags(String command) {
+        if (command.equals("kv put")) {
+            // A value may start with a dash, but "kv put KEY -token=SECRET" must not store a token.
+            return Flags.Trailing.KNOWN;
+        }
+        return TRAILING_FLAG_COMMANDS.matcher(command).matches()
+                ? Flags.Trailing.ALL
+                : Flags.Trailing.NONE;
     }
 
     private String usageLine() {

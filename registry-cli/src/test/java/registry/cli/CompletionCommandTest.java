@@ -44,6 +44,7 @@ class CompletionCommandTest {
                     status -format=j | -format=json
                     'why ' | db web
                     'why web ' | ''
+                    services list w | web
                     watch -service w | web
                     maint -enable -service=w | -service=web-1
                     catalog services -node= | -node=n1

@@ -45,7 +45,7 @@ class HelpTest {
                         assertThat(
                                         flags.parse(
                                                 words.subList(path.size(), words.size()),
-                                                Main.allowsTrailingFlags(command)))
+                                                Main.trailingFlags(command)))
                                 .isTrue();
                         assertThat(flags.arguments())
                                 .noneMatch(argument -> argument.startsWith("-"));

@@ -21,6 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 import registry.cli.agent.OfflineCommands;
+import registry.common.cli.Flags;
 
 /**
  * Tests the output and exit codes of CLI commands against a stub agent. The comparison with the
@@ -208,7 +209,7 @@ class MainTest {
                         "-join=x",
                         "-join=y",
                         "-dev"),
-                false);
+                Flags.Trailing.NONE);
         var sources = OfflineCommands.sources(flags);
         assertThat(sources.devMode()).isTrue();
         assertThat(sources.paths()).containsExactly("d", "f");

@@ -77,7 +77,7 @@ public final class HaproxyMain {
         }
         try {
             Flags flags = COMMANDS.flags(name);
-            if (!flags.parse(List.of(args).subList(1, args.length), true)) {
+            if (!flags.parse(List.of(args).subList(1, args.length), Flags.Trailing.ALL)) {
                 System.out.println(COMMANDS.usage(PROGRAM, name));
                 return 0;
             }

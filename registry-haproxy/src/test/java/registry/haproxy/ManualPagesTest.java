@@ -45,7 +45,8 @@ class ManualPagesTest {
                         List<String> words = List.of(example.split(" ", -1));
                         Flags flags = HaproxyMain.COMMANDS.flags(command);
                         assertThat(words).startsWith(command);
-                        assertThat(flags.parse(words.subList(1, words.size()), true)).isTrue();
+                        assertThat(flags.parse(words.subList(1, words.size()), Flags.Trailing.ALL))
+                                .isTrue();
                         assertThat(flags.arguments()).isEmpty();
                     });
         }

@@ -13,13 +13,13 @@ public enum Color {
     }
 
     /**
-     * Returns the color for a health summary state, such as {@code healthy}, or for a gossip member
-     * status, such as {@code alive}.
+     * Returns the color for a health summary state, such as {@code healthy}, a check status, or a
+     * gossip member status, such as {@code alive}.
      */
     public static Color ofState(String state) {
         return switch (state) {
-            case "healthy", "alive" -> GREEN;
-            case "down", "failed" -> RED;
+            case "healthy", "passing", "alive" -> GREEN;
+            case "down", "critical", "failed" -> RED;
             default -> YELLOW;
         };
     }

@@ -68,7 +68,7 @@ class TlsCommandsTest {
                         false,
                         false);
         Flags flags = CommandLine.flags(name);
-        flags.parse(List.of(words), false);
+        flags.parse(List.of(words), Flags.Trailing.NONE);
         try (var agent = new AgentConnection(flags, terminal)) {
             command.run(flags, terminal, agent);
         }

@@ -15,8 +15,7 @@ import registry.api.json.GoDuration;
  * Command-line flags, parsed with the <a
  * href="https://pkg.go.dev/flag#hdr-Command_line_flag_syntax">rules of Go's flag package</a>. A
  * flag is written as {@code -name value} or {@code -name=value}, with one or two dashes. A boolean
- * flag takes a value only after {@code =}. By default, parsing stops at the first argument that is
- * not a flag.
+ * flag takes a value only after {@code =}. The word {@code --} ends the flags.
  */
 public final class Flags {
     private final Map<String, Flag> known = new LinkedHashMap<>();
@@ -39,6 +38,16 @@ public final class Flags {
         private boolean isRepeatable() {
             return form.endsWith("...");
         }
+    }
+
+    /** The flags that are recognized after the first positional argument. */
+    public enum Trailing {
+        /** None, as in Go. All remaining words are arguments. */
+        NONE,
+        /** The defined flags. Any other word is an argument, even if it starts with a dash. */
+        KNOWN,
+        /** Every word that starts with a dash, so that a misspelled flag is an error. */
+        ALL
     }
 
     /** Thrown when the flags or arguments are invalid. */
@@ -88,17 +97,22 @@ public final class Flags {
     /**
      * Parses the command line.
      *
-     * @param allowTrailingFlags whether flags may also follow positional arguments
      * @return false if the user requested help
      * @throws UsageException with Go's error message if a flag is invalid
      */
-    public boolean parse(List<String> words, boolean allowTrailingFlags) {
+    public boolean parse(List<String> words, Trailing trailing) {
         List<String> positional = new ArrayList<>();
         int position = 0;
         while (position < words.size()) {
             String word = words.get(position);
-            if (word.length() < 2 || word.charAt(0) != '-') {
-                if (!allowTrailingFlags) {
+            boolean isArgument =
+                    word.length() < 2
+                            || word.charAt(0) != '-'
+                            || (trailing == Trailing.KNOWN
+                                    && !positional.isEmpty()
+                                    && !isKnown(word));
+            if (isArgument) {
+                if (trailing == Trailing.NONE) {
                     break;
                 }
                 positional.add(word);
@@ -118,7 +132,7 @@ public final class Flags {
             name = equals < 0 ? name : name.substring(0, equals);
             Flag flag = known.get(name);
             if (flag == null) {
-                if (name.equals("h") || name.equals("help")) {
+                if (isHelp(name)) {
                     return false;
                 }
                 throw unknownFlag(name);
@@ -136,6 +150,15 @@ public final class Flags {
         positional.addAll(words.subList(position, words.size()));
         arguments = List.copyOf(positional);
         return true;
+    }
+
+    private boolean isKnown(String word) {
+        String name = word.substring(word.startsWith("--") ? 2 : 1).split("=", 2)[0];
+        return word.equals("--") || known.containsKey(name) || isHelp(name);
+    }
+
+    private static boolean isHelp(String name) {
+        return name.equals("h") || name.equals("help");
     }
 
     private UsageException unknownFlag(String name) {

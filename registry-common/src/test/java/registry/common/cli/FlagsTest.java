@@ -24,7 +24,7 @@ class FlagsTest {
                     """);
 
     private Flags parse(String... words) {
-        flags.parse(List.of(words), false);
+        flags.parse(List.of(words), Flags.Trailing.NONE);
         return flags;
     }
 
@@ -102,6 +102,6 @@ class FlagsTest {
     @ParameterizedTest
     @ValueSource(strings = {"-h", "-help", "--help"})
     void recognizesHelpFlags(String word) {
-        assertThat(flags.parse(List.of("-server", word), false)).isFalse();
+        assertThat(flags.parse(List.of("-server", word), Flags.Trailing.NONE)).isFalse();
     }
 }

@@ -1,0 +1,144 @@
+package registry.cli.catalog;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import registry.api.HealthCheck;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.Color;
+import registry.cli.terminal.Terminal;
+import registry.cli.terminal.TextTable;
+import registry.common.cli.Flags;
+import registry.common.cli.SpellingSuggestions;
+import registry.common.client.UrlQuery;
+
+/** The {@code registry services list} command, which Consul does not have. */
+public final class ServiceListCommand {
+    private static final String ERROR = "Error listing service instances";
+    private static final String MAINTENANCE = "maintenance";
+
+    /** The values of the Health column, from best to worst. */
+    private static final List<String> HEALTH_ORDER =
+            List.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL, MAINTENANCE);
+
+    /**
+     * A row of the output.
+     *
+     * @param address the instance's Unix socket or address, or else the address of its node
+     * @param health the worst status among the checks of the instance and of its node
+     */
+    private record Instance(
+            String service, String id, String node, String address, int port, String health) {
+        static Instance of(JsonNode node, JsonNode service, JsonNode checks) {
+            String id = service.path("ID").asText();
+            String address =
+                    Stream.of(
+                                    service.path("SocketPath"),
+                                    service.path("Address"),
+                                    node.path("Address"))
+                            .map(each -> each.asText(""))
+                            .filter(each -> !each.isEmpty())
+                            .findFirst()
+                            .orElse("");
+            String health =
+                    checks.valueStream()
+                            .filter(check -> appliesTo(check, id))
+                            .map(ServiceListCommand::status)
+                            .max(Comparator.comparingInt(HEALTH_ORDER::indexOf))
+                            .orElse(HealthCheck.PASSING);
+            return new Instance(
+                    service.path("Service").asText(),
+                    id,
+                    node.path("Node").asText(),
+                    address,
+                    service.path("Port").asInt(),
+                    health);
+        }
+
+        String endpoint() {
+            if (port == 0) {
+                return address;
+            }
+            return (address.contains(":") ? "[" + address + "]" : address) + ":" + port;
+        }
+    }
+
+    private ServiceListCommand() {}
+
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
+        String name = flags.argument();
+        List<Instance> instances = query(name, agent);
+        instances.sort(
+                Comparator.comparing(Instance::service)
+                        .thenComparing(Instance::node)
+                        .thenComparing(Instance::id));
+        if (flags.isJson()) {
+            terminal.printJson(instances);
+        } else if (instances.isEmpty()) {
+            terminal.printError(noInstancesMessage(name, agent));
+            agent.warnIfFiltered();
+        } else {
+            print(instances, terminal);
+        }
+    }
+
+    private static List<Instance> query(String name, AgentConnection agent) {
+        var instances = new ArrayList<Instance>();
+        if (name.isEmpty()) {
+            // Only this endpoint returns the instances and checks of all services at once.
+            for (JsonNode node : agent.getJson(ERROR, "/v1/internal/ui/nodes")) {
+                for (JsonNode service : node.path("Services")) {
+                    instances.add(Instance.of(node, service, node.path("Checks")));
+                }
+            }
+        } else {
+            for (JsonNode entry :
+                    agent.getJson(ERROR, UrlQuery.path("/v1/health/service/", name))) {
+                instances.add(
+                        Instance.of(
+                                entry.path("Node"), entry.path("Service"), entry.path("Checks")));
+            }
+        }
+        return instances;
+    }
+
+    private static boolean appliesTo(JsonNode check, String instanceId) {
+        String owner = check.path("ServiceID").asText("");
+        return owner.isEmpty() || owner.equalsIgnoreCase(instanceId);
+    }
+
+    private static String status(JsonNode check) {
+        return HealthCheck.isMaintenance(check.path("CheckID").asText())
+                ? MAINTENANCE
+                : check.path("Status").asText();
+    }
+
+    private static String noInstancesMessage(String name, AgentConnection agent) {
+        if (name.isEmpty()) {
+            return "No service instances found.";
+        }
+        var names = new ArrayList<String>();
+        agent.getJson(ERROR, "/v1/catalog/services").fieldNames().forEachRemaining(names::add);
+        names.remove(name);
+        String similar = SpellingSuggestions.of(name, names);
+        return "No instances of service \"%s\" found.".formatted(name)
+                + (similar.isEmpty() ? "" : " Did you mean \"%s\"?".formatted(similar));
+    }
+
+    private static void print(List<Instance> instances, Terminal terminal) {
+        var table = new TextTable(2).row("Service", "ID", "Node", "Address", "Health");
+        for (Instance each : instances) {
+            table.row(each.service(), each.id(), each.node(), each.endpoint(), each.health());
+        }
+        List<String> lines = table.text().lines().toList();
+        terminal.println(lines.getFirst());
+        for (int i = 0; i < instances.size(); i++) {
+            String line = lines.get(i + 1);
+            String health = instances.get(i).health();
+            terminal.printHighlighted(
+                    line, line.length() - health.length(), line.length(), Color.ofState(health));
+        }
+    }
+}
