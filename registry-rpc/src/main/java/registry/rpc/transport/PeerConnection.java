@@ -242,7 +242,7 @@ public final class PeerConnection {
      * The total size of the requests that a connection may have in progress without reserving
      * memory. Check results and status requests therefore arrive even while the pool is exhausted.
      */
-    private static final int MAX_UNRESERVED_BYTES = 16 << 10;
+    public static final int MAX_UNRESERVED_BYTES = 16 << 10;
 
     /** The size that is added to each request for its objects and its thread. */
     private static final int REQUEST_OVERHEAD_BYTES = 512;

@@ -42,7 +42,11 @@ public final class RpcServer implements PeerConnection.Handler {
 
     private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
 
-    private static final int MAX_PENDING_WRITES = 4096;
+    /**
+     * The limit for pending writes. A small write is charged to its connection, but can outlive it.
+     * Each write therefore also counts here, up to the size from which it has its own reservation.
+     */
+    private static final int MAX_PENDING_WRITE_KIB = 4096;
 
     private static final Executor WRITE_THREADS =
             task -> Thread.ofVirtual().name("rpc-call").start(task);
@@ -60,7 +64,7 @@ public final class RpcServer implements PeerConnection.Handler {
     private final Supplier<@Nullable Member> self;
     private final Datacenters datacenters;
     private final RpcRoute.Lookup routes;
-    private final Semaphore writePermits = new Semaphore(MAX_PENDING_WRITES);
+    private final Semaphore writePermits = new Semaphore(MAX_PENDING_WRITE_KIB);
 
     /** The reads in progress, by connection and by the caller's attempt ID. */
     private final Map<PeerConnection, Map<Long, RemoteRead>> reads = new ConcurrentHashMap<>();
@@ -181,7 +185,10 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     private void write(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
-        if (!writePermits.tryAcquire()) {
+        int kib =
+                Math.ceilDiv(
+                        Math.min(request.body().length, PeerConnection.MAX_UNRESERVED_BYTES), 1024);
+        if (!writePermits.tryAcquire(kib)) {
             throw new ApiException(
                     ApiException.Kind.OVERLOADED, "too many pending RPC writes, try again later");
         }
@@ -202,7 +209,7 @@ public final class RpcServer implements PeerConnection.Handler {
                         }
                     } finally {
                         request.release();
-                        writePermits.release();
+                        writePermits.release(kib);
                     }
                 });
     }

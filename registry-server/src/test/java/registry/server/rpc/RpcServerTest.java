@@ -1,5 +1,6 @@
 package registry.server.rpc;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -8,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -31,6 +33,8 @@ import registry.server.kv.KvEndpoint;
 class RpcServerTest {
     private static final String LEADER = "127.0.0.1:8300";
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+    private static final ConditionFactory QUICKLY =
+            await().pollInSameThread().pollInterval(Duration.ofMillis(1));
 
     /** A leader whose requests ignore interrupts and run until the test ends them. */
     private static final class SlowLeader implements ServerClient {
@@ -73,18 +77,48 @@ class RpcServerTest {
         assertChargedUntilEnd(MemoryPool.RPC_REQUESTS, TestServer.request(write));
     }
 
+    @Test
+    void limitsTotalSizeOfSmallWritesFromClosedConnections() throws Exception {
+        transport.serve(forwarder.service());
+        InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
+        var write = new KvWrite(KvWrite.Verb.SET, "a", new byte[15_000], 0, 0, null);
+        try {
+            for (int sent = 0; !isRejected(address, TestServer.request(write)); sent++) {
+                assertThat(sent * write.value().length).as("pending bytes").isLessThan(5 << 20);
+            }
+        } finally {
+            leader.response.complete(ApiResponse.json(Json.write(true)));
+        }
+        await().until(() -> !isRejected(address, TestServer.request(write)));
+    }
+
+    /** Sends a request, and closes the connection as soon as the leader has the request. */
+    private boolean isRejected(InetSocketAddress address, ServerRequest request) throws Exception {
+        leader.isCalled = false;
+        try (var client = new Transport(() -> "", null)) {
+            var pending = send(client, address, request);
+            QUICKLY.until(() -> leader.isCalled || pending.isDone());
+            return !leader.isCalled;
+        }
+    }
+
+    private static TestServer.Pending send(
+            Transport client, InetSocketAddress address, ServerRequest request) {
+        PeerDialer peer =
+                client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+        QUICKLY.until(() -> peer.connection() != null);
+        var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
+        return new TestServer.Pending(
+                () -> new RemoteServer("n1", peer, false).send(request, retry));
+    }
+
     private void assertChargedUntilEnd(MemoryPool pool, ServerRequest request) throws IOException {
         await().until(() -> isUnused(pool));
         transport.serve(forwarder.service());
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
         try {
             try (var client = new Transport(() -> "", null)) {
-                PeerDialer peer =
-                        client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
-                await().until(() -> peer.connection() != null);
-                var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
-                new TestServer.Pending(
-                        () -> new RemoteServer("n1", peer, false).send(request, retry));
+                send(client, address, request);
                 await().until(() -> leader.isCalled);
             }
             await().during(Duration.ofMillis(500)).until(() -> !isUnused(pool));
