@@ -23,8 +23,8 @@ import registry.api.NodeService;
  * that the servers have acknowledged since. Raft indexes are 0, and keys are lowercase.
  *
  * <p>An entry is <em>unconfirmed</em> if it must be written regardless of this copy. That is the
- * case after a failed write, and after each local registration, because another client may have
- * changed the entry since it was read.
+ * case after a failed registration, and after each local registration, because another client may
+ * have changed the entry since it was read.
  *
  * <p>This class is not thread-safe.
  */
@@ -129,9 +129,16 @@ final class CatalogCopy {
         change.checks().forEach(check -> invalidateCheck(check.group(), check.id()));
     }
 
-    /** Marks the entries of a write that has not succeeded as unconfirmed. */
+    /**
+     * Marks the entries of a registration that has not succeeded as unconfirmed. A deregistration
+     * leaves no mark, because the next read shows whether it is still needed. The marks therefore
+     * do not accumulate while services come and go during an outage.
+     */
     void invalidate(String group, CatalogWrite write) {
-        if (write instanceof Register register && register.updatesNode()) {
+        if (!(write instanceof Register register)) {
+            return;
+        }
+        if (register.updatesNode()) {
             node = null;
         }
         if (write.changesService()) {

@@ -416,6 +416,7 @@ final class CatalogSync implements AutoCloseable {
         takeLocalChanges();
         dirty.addAll(localTables.groups());
         dirty.addAll(copy.groups());
+        dirty.addAll(rejections.keySet());
     }
 
     private void onReadFailed(ApiException error) {

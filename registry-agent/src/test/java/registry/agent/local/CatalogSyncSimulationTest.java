@@ -59,6 +59,13 @@ class CatalogSyncSimulationTest {
         run(0, 200, true);
     }
 
+    @Test
+    void forgetsEntriesThatCameAndWentWhileServersWereUnreachable() {
+        for (long seed = 0; seed < 20; seed++) {
+            new Simulation(seed, false).runWithoutServers();
+        }
+    }
+
     @Tag("soak")
     @Test
     void holdsForManyRandomSeeds() {
@@ -144,6 +151,29 @@ class CatalogSyncSimulationTest {
             int writes = catalog.writes;
             clock.advance(Duration.ofMinutes(11));
             assertThat(catalog.writes).as("writes after convergence").isEqualTo(writes);
+            sync.close();
+        }
+
+        void runWithoutServers() {
+            sync.start(_ -> {}, _ -> {});
+            clock.advance(Duration.ofSeconds(10));
+            catalog.failureRate = 1;
+            for (version = 1; version <= 50; version++) {
+                String id = "job-" + version;
+                registerService(id);
+                commit(tables.putCheck(CLIENT, check("node-" + id, "")));
+                commit(tables.removeService(CLIENT.authority(), id));
+                commit(tables.removeCheck(CLIENT.authority(), "node-" + id));
+                // As in LocalState, a client waits for the push of each change.
+                requests.add(sync.syncNow(id));
+                requests.add(sync.syncNow(LocalTables.NODE));
+                clock.advance(Duration.ofSeconds(10));
+            }
+            catalog.failureRate = 0;
+            catalog.writes = 0;
+            clock.advance(Duration.ofSeconds(90));
+            assertThat(catalog.writes).as("writes after the outage").isZero();
+            assertThat(rejections).isEmpty();
             sync.close();
         }
 
