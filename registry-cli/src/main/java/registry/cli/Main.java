@@ -5,6 +5,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -384,18 +385,27 @@ public final class Main {
         return "Usage: %s [--version] [--help] <command> [<args>]".formatted(program);
     }
 
-    private String usage() {
+    /** Returns the top-level commands by section title, with the most common commands first. */
+    static Map<String, List<String>> sections() {
         List<String> operatorCommands =
                 COMMANDS.subcommands("").stream()
                         .filter(name ->
                                 Stream.of(INSPECT_COMMANDS, DATA_COMMANDS, COMPATIBILITY_COMMANDS)
                                         .noneMatch(section -> section.contains(name)))
                         .toList();
+        var sections = new LinkedHashMap<String, List<String>>();
+        sections.put("Inspect the cluster", INSPECT_COMMANDS);
+        sections.put("Work with services and data", DATA_COMMANDS);
+        sections.put("Operate the cluster", operatorCommands);
+        sections.put("Accepted for compatibility with Consul scripts", COMPATIBILITY_COMMANDS);
+        return sections;
+    }
+
+    private String usage() {
+        var commands = new StringBuilder();
+        sections().forEach((title, names) -> commands.append(section(title + ":", names)));
         return usageLine()
-                + section("Inspect the cluster:", INSPECT_COMMANDS)
-                + section("Work with services and data:", DATA_COMMANDS)
-                + section("Operate the cluster:", operatorCommands)
-                + section("Accepted for compatibility with Consul scripts:", COMPATIBILITY_COMMANDS)
+                + commands
                 + "\n\nRun \"%s <command> -h\" for the options and examples of a command."
                         .formatted(program);
     }

@@ -21,7 +21,8 @@ final class ManualPages {
                 switch (args[0]) {
                     case "man" -> PAGES.manual();
                     case "markdown" ->
-                            new MarkdownReference("registry", Main.COMMANDS).render(INTRODUCTION);
+                            new MarkdownReference("registry", Main.COMMANDS)
+                                    .render(INTRODUCTION, Main.sections());
                     default -> CompletionCommand.script(args[0]);
                 };
         System.out.print(page.replace("@VERSION@", Version.REGISTRY));

@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.common.cli.HelpPages;
@@ -25,7 +26,11 @@ final class ManualPages {
                     case "man" -> PAGES.manual();
                     case "markdown" ->
                             new MarkdownReference(HaproxyMain.PROGRAM, HaproxyMain.COMMANDS)
-                                    .render(INTRODUCTION);
+                                    .render(
+                                            INTRODUCTION,
+                                            Map.of(
+                                                    "Commands",
+                                                    HaproxyMain.COMMANDS.subcommands("")));
                     default -> completion();
                 });
     }

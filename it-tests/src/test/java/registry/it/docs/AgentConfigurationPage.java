@@ -1,5 +1,6 @@
 package registry.it.docs;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static registry.it.docs.Markdown.anchor;
 import static registry.it.docs.Markdown.code;
 
@@ -31,6 +32,31 @@ final class AgentConfigurationPage {
             A duration is a string such as `"10s"` or `"1m30s"`. Keys that are marked *reloadable* take effect after `registry reload`;
             all other keys require a restart.
             """;
+
+    /** The keys that most clusters set. They come first on the page and within their blocks. */
+    private static final List<String> COMMON_KEYS =
+            List.of(
+                    "server",
+                    "bootstrap_expect",
+                    "retry_join",
+                    "encrypt",
+                    "data_dir",
+                    "datacenter",
+                    "node_name",
+                    "bind_addr",
+                    "advertise_addr",
+                    "client_addr",
+                    "leave_on_terminate",
+                    "log_level",
+                    "services",
+                    "checks",
+                    "watches",
+                    "ui_config.enabled",
+                    "acl.enabled",
+                    "acl.default_policy",
+                    "telemetry.prometheus_retention_time");
+
+    private static final String ALIAS_PREFIX = "Alias of ";
 
     /**
      * A quoted literal, or a word that may be a configuration key because it contains an underscore
@@ -70,6 +96,14 @@ final class AgentConfigurationPage {
             return section.replaceFirst("\\..*", "");
         }
 
+        int rank() {
+            return COMMON_KEYS.contains(key()) ? COMMON_KEYS.indexOf(key()) : COMMON_KEYS.size();
+        }
+
+        boolean isAlias() {
+            return description.startsWith(ALIAS_PREFIX);
+        }
+
         boolean isIgnored() {
             return effect.equals("ignored");
         }
@@ -102,14 +136,16 @@ final class AgentConfigurationPage {
                                 columns.get(6)));
             }
         }
-        settings.sort(Comparator.comparing(Setting::key));
+        settings.sort(Comparator.comparing(Setting::rank).thenComparing(Setting::key));
         keys = settings.stream().map(Setting::key).collect(Collectors.toSet());
     }
 
     String render() {
         var page = new Markdown("Agent configuration", SOURCE).paragraph(INTRODUCTION);
+        page.heading(2, "Common keys").table(commonKeys(), "Key", "Purpose");
         settings.stream()
-                .filter(setting -> !setting.isIgnored() && !setting.isRejected())
+                .filter(setting ->
+                        !setting.isAlias() && !setting.isIgnored() && !setting.isRejected())
                 .collect(Collectors.groupingBy(Setting::block, TreeMap::new, Collectors.toList()))
                 .forEach((block, members) -> {
                     page.heading(2, block.isEmpty() ? "Top-level keys" : code(block) + " block");
@@ -118,6 +154,9 @@ final class AgentConfigurationPage {
                                     .paragraph(properties(setting))
                                     .paragraph(format(setting.description())));
                 });
+        page.heading(2, "Legacy aliases")
+                .paragraph("These older Consul keys still work. Use the current key in new files.")
+                .table(aliases(), "Key", "Flag", "Current key");
         page.heading(2, "Rejected keys")
                 .paragraph(
                         "These Consul keys enable features that registry does not support."
@@ -139,14 +178,43 @@ final class AgentConfigurationPage {
         return page.toString();
     }
 
-    private List<List<String>> reasons(List<Setting> unsupported) {
-        return unsupported.stream()
+    private List<List<String>> commonKeys() {
+        assertThat(keys).containsAll(COMMON_KEYS);
+        return settings.stream()
+                .limit(COMMON_KEYS.size())
                 .map(setting ->
                         List.of(
-                                "<a id=\"%s\"></a>%s"
-                                        .formatted(anchor(setting.key()), code(setting.key())),
-                                format(setting.description()) + "."))
+                                link(setting.key()),
+                                format(setting.description().replaceFirst("\\. .*", "."))))
                 .toList();
+    }
+
+    private List<List<String>> aliases() {
+        return settings.stream()
+                .filter(Setting::isAlias)
+                .map(setting ->
+                        List.of(
+                                anchoredKey(setting),
+                                setting.flag().isEmpty() ? "" : code("-" + setting.flag()),
+                                format(
+                                        setting.description()
+                                                .substring(ALIAS_PREFIX.length())
+                                                .replaceFirst("^(\\S+)\\.$", "$1"))))
+                .toList();
+    }
+
+    private List<List<String>> reasons(List<Setting> unsupported) {
+        return unsupported.stream()
+                .map(setting -> List.of(anchoredKey(setting), format(setting.description()) + "."))
+                .toList();
+    }
+
+    private static String anchoredKey(Setting setting) {
+        return "<a id=\"%s\"></a>%s".formatted(anchor(setting.key()), code(setting.key()));
+    }
+
+    private static String link(String key) {
+        return "[%s](#%s)".formatted(code(key), anchor(key));
     }
 
     private static String properties(Setting setting) {
@@ -195,7 +263,7 @@ final class AgentConfigurationPage {
                     if (match.group(1) != null) {
                         formatted = code(match.group(1));
                     } else if (keys.contains(word)) {
-                        formatted = "[%s](#%s)".formatted(code(word), anchor(word));
+                        formatted = link(word);
                     }
                     return Matcher.quoteReplacement(formatted);
                 });

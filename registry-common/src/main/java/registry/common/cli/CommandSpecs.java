@@ -180,6 +180,10 @@ public final class CommandSpecs {
         return get(name).description();
     }
 
+    String summary(String name) {
+        return description(name).replaceFirst("\\. .*", ".");
+    }
+
     /** Returns the full help text of a command or group. */
     public String usage(String program, String name) {
         var text = new StringBuilder(usageLine(program, name) + "\n\n");
@@ -284,8 +288,7 @@ public final class CommandSpecs {
                 .map(name ->
                         "    %-16s  %s"
                                 .formatted(
-                                        name.substring(name.lastIndexOf(' ') + 1),
-                                        description(name).replaceFirst("\\. .*", ".")))
+                                        name.substring(name.lastIndexOf(' ') + 1), summary(name)))
                 .collect(Collectors.joining("\n"));
     }
 }

@@ -8,16 +8,31 @@ import java.util.stream.Collectors;
 public record MarkdownReference(String program, CommandSpecs commands) {
     /**
      * Returns the command reference as a Markdown page, with {@code introduction} below its title.
+     *
+     * @param sections the top-level commands by section title, in the order of the page
      */
-    public String render(String introduction) {
+    public String render(String introduction, Map<String, List<String>> sections) {
         Map<String, String> common = commands.commonFlags();
         var page = new StringBuilder();
         page.append(
                 "<!-- Generated from commands.txt. Do not edit this page; run `make reference`. -->\n\n");
         page.append("# %s command reference\n\n%s\n\n".formatted(program, introduction));
+        sections.forEach((title, names) -> page.append(overview(title, names)));
         page.append("## Common flags\n").append(table(common));
-        commands.names().forEach(name -> page.append(section(name, common)));
+        sections.values().stream()
+                .flatMap(List::stream)
+                .flatMap(top ->
+                        commands.names().stream()
+                                .filter(name -> (name + " ").startsWith(top + " ")))
+                .forEach(name -> page.append(section(name, common)));
         return page.toString();
+    }
+
+    private String overview(String title, List<String> names) {
+        return names.stream()
+                .map(name ->
+                        "| [`%s`](#%1$s) | %s |\n".formatted(name, escape(commands.summary(name))))
+                .collect(Collectors.joining("", "| %s | |\n|---|---|\n".formatted(title), "\n"));
     }
 
     private String section(String name, Map<String, String> common) {
