@@ -35,6 +35,7 @@ import registry.cli.health.HealthCommands;
 import registry.cli.kv.KvCommands;
 import registry.cli.kv.SessionCommands;
 import registry.cli.lock.LockCommand;
+import registry.cli.setup.SetupCommand;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.cli.testcluster.TestClusterCommand;
@@ -165,6 +166,7 @@ public final class Main {
         ACTIONS.put("services register", ServicesCommands::register);
         ACTIONS.put("session destroy", SessionCommands::destroy);
         ACTIONS.put("session list", SessionCommands::list);
+        ACTIONS.put("setup", SetupCommand::run);
         ACTIONS.put("snapshot decode", SnapshotCommands::decode);
         ACTIONS.put("snapshot inspect", SnapshotCommands::inspect);
         ACTIONS.put("snapshot restore", SnapshotCommands::restore);

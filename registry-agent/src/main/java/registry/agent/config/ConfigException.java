@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
  * An error in the configuration. Where possible, the message names the file, the key, the invalid
  * value and the expected value.
  */
-public final class ConfigException extends RuntimeException {
+public sealed class ConfigException extends RuntimeException permits NotConfiguredException {
     private static final long serialVersionUID = 1L;
 
     public ConfigException(String message) {

@@ -116,6 +116,18 @@ public final class ConfigLoader {
         return loader.services.values().stream().map(Bound::definition).toList();
     }
 
+    /** Returns the settings of a file under their canonical keys, without its definitions. */
+    public static ObjectNode settingsIn(String path) {
+        var loader = new ConfigLoader(ConfigSources.files(List.of(path), ""), HostDefaults.local());
+        loader.readAll();
+        return loader.merged;
+    }
+
+    /** Returns the private IPv4 addresses of this host that an agent could advertise. */
+    public static List<String> privateAddresses() {
+        return AddressTemplate.reachable(false, HostDefaults.local());
+    }
+
     /**
      * Validates configuration files. If the files define services or checks and contain no agent
      * settings, only the definitions are validated. Otherwise the files must form a complete
@@ -172,6 +184,9 @@ public final class ConfigLoader {
                                     "-dev", DEV_DEFAULTS.getBytes(StandardCharsets.UTF_8)));
         }
         readAll();
+        if (merged.isEmpty() && !sources.paths().isEmpty()) {
+            throw new NotConfiguredException(sources.paths());
+        }
         return bind();
     }
 

@@ -12,6 +12,7 @@ import registry.agent.config.AgentFlags;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.config.NotConfiguredException;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
@@ -23,6 +24,9 @@ import registry.common.cli.Flags;
  */
 public final class OfflineCommands {
     private static final String VERSION_PREFIX = "Consul v";
+
+    /** EX_CONFIG from sysexits.h. The systemd unit does not restart the agent after this code. */
+    private static final int EXIT_NOT_CONFIGURED = 78;
 
     private OfflineCommands() {}
 
@@ -38,6 +42,8 @@ public final class OfflineCommands {
             if (code != 0) {
                 throw new CommandException("", code);
             }
+        } catch (NotConfiguredException e) {
+            throw new CommandException("==> " + e.getMessage(), EXIT_NOT_CONFIGURED);
         } catch (ConfigException e) {
             throw new CommandException("==> " + e.getMessage());
         }

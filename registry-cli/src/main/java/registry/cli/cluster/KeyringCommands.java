@@ -31,9 +31,14 @@ public final class KeyringCommands {
     private record Change(String flag, String method, String notice) {}
 
     public static void keygen(Flags flags, Terminal terminal, AgentConnection agent) {
+        terminal.println(generateKey());
+    }
+
+    /** Returns a new gossip key in Base64. */
+    public static String generateKey() {
         var key = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(key);
-        terminal.println(Base64.getEncoder().encodeToString(key));
+        return Base64.getEncoder().encodeToString(key);
     }
 
     public static void run(Flags flags, Terminal terminal, AgentConnection agent) {

@@ -1,0 +1,205 @@
+package registry.cli.setup;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import registry.agent.config.ConfigException;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ConfigSources;
+import registry.agent.config.LoadedConfig;
+import registry.cli.client.AgentConnection;
+import registry.cli.cluster.KeyringCommands;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+
+/**
+ * The {@code registry setup} command. It generates a configuration file, validates it with the
+ * agent's loader before writing it, and prints the next commands. It does not start or contact an
+ * agent.
+ */
+public final class SetupCommand {
+    private static final String DEFAULT_DIRECTORY = "/etc/consul.d";
+
+    /** The keys that mark a file as an agent's main configuration, such as that of Consul. */
+    private static final List<String> MAIN_KEYS = List.of("data_dir", "encrypt", "server");
+
+    private SetupCommand() {}
+
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
+        if (!flags.arguments().isEmpty()) {
+            throw CommandException.usageError(
+                    "This command takes no arguments. Separate the addresses in -join with commas.");
+        }
+        NodeOptions options = NodeOptions.of(flags);
+        var file = new ConfigFile(Path.of(flags.get("config-dir", DEFAULT_DIRECTORY)));
+        String key = key(flags, terminal, options, file);
+        String bindAddress = bindAddress(flags);
+        String hcl = options.toHcl(bindAddress, key);
+        LoadedConfig loaded = load(file.siblings(), hcl);
+        if (!loaded.errors().isEmpty()) {
+            throw invalid(String.join("\n", loaded.errors()));
+        }
+        String address = loaded.config().addresses().advertise();
+        String role = (options.isServer() ? "a server at " : "a client agent at ") + address;
+        if (file.hasSettings(hcl)) {
+            terminal.println("%s is unchanged. It configures %s.".formatted(file.path(), role));
+        } else {
+            rejectExistingConfiguration(file, flags.isOn("force"));
+            boolean isReplacement = file.exists();
+            boolean isShared = file.write(hcl);
+            terminal.println(
+                    "Wrote %s. It configures %s.%s"
+                            .formatted(
+                                    file.path(),
+                                    role,
+                                    isShared ? "" : " Only your user can read the file."));
+            if (isReplacement) {
+                terminal.println("If the agent is already running, restart it.");
+            }
+        }
+        loaded.warnings().forEach(warning -> terminal.printError("Warning: " + warning));
+        printStep(terminal, "Start the agent:", startCommand(file));
+        // A key that was passed in is never printed, so that it stays out of automation logs.
+        if (options.isServer() && !flags.isGiven("encrypt")) {
+            printJoinSteps(terminal, options, address, key);
+        }
+        if (options.isServer() && options.hasAcls()) {
+            printTokenSteps(terminal, options.canBootstrap() && !flags.isGiven("encrypt"));
+        }
+    }
+
+    /** Returns the key from {@code -encrypt}, or else from the existing file, or else a new key. */
+    private static String key(Flags flags, Terminal terminal, NodeOptions options, ConfigFile file)
+            throws IOException {
+        if (flags.isGiven("encrypt")) {
+            String key = terminal.text(flags.get("encrypt")).strip();
+            if (key.isEmpty()) {
+                throw new CommandException(
+                        "Invalid -encrypt: the key is empty. Pass the key that \"registry setup\" printed on the first server.");
+            }
+            return key;
+        }
+        Optional<String> existing = file.key();
+        if (existing.isEmpty() && !options.canBootstrap()) {
+            throw new CommandException(
+                    """
+                    A node that joins a cluster needs the gossip key. Pass it with -encrypt.
+                    To create a cluster, use -server and list all of its servers in -join. For a single server, omit -join.\
+                    """);
+        }
+        return existing.orElseGet(KeyringCommands::generateKey);
+    }
+
+    /**
+     * Returns {@code -bind}, or else the host's only private address. The file records that address
+     * because the agent could no longer choose one after the host gains a Docker bridge or a VPN.
+     */
+    private static String bindAddress(Flags flags) {
+        if (flags.isGiven("bind")) {
+            return flags.get("bind");
+        }
+        List<String> found = ConfigLoader.privateAddresses();
+        if (found.size() != 1) {
+            throw new CommandException(
+                    "This host has %s. Set -bind to the address at which other nodes reach it."
+                            .formatted(
+                                    found.isEmpty()
+                                            ? "no private IPv4 address"
+                                            : "several private IPv4 addresses (%s)"
+                                                    .formatted(String.join(", ", found))));
+        }
+        return found.getFirst();
+    }
+
+    private static LoadedConfig load(List<String> otherFiles, String hcl) {
+        try {
+            return ConfigLoader.load(
+                    new ConfigSources(
+                            false,
+                            otherFiles,
+                            "",
+                            List.of(hcl),
+                            JsonNodeFactory.instance.objectNode()));
+        } catch (ConfigException e) {
+            throw invalid(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static CommandException invalid(String reason) {
+        return new CommandException(
+                "Nothing was written, because the configuration would be invalid: " + reason);
+    }
+
+    private static void rejectExistingConfiguration(ConfigFile file, boolean force)
+            throws IOException {
+        for (String other : file.siblings()) {
+            ObjectNode settings = ConfigLoader.settingsIn(other);
+            List<String> keys = MAIN_KEYS.stream().filter(settings::has).toList();
+            if (!keys.isEmpty()) {
+                throw new CommandException(
+                        ("Nothing was written, because %s already configures an agent: it sets %s. "
+                                        + "To keep that configuration, start the agent without "
+                                        + "running setup. To replace it, remove these keys from the file.")
+                                .formatted(other, String.join(", ", keys)));
+            }
+        }
+        if (file.exists() && !force) {
+            throw new CommandException(
+                    "Nothing was written, because %s exists and has different settings. To replace it, add -force."
+                            .formatted(file.path()));
+        }
+    }
+
+    private static String startCommand(ConfigFile file) {
+        Path directory = file.directory().toAbsolutePath().normalize();
+        return directory.equals(Path.of(DEFAULT_DIRECTORY))
+                ? "systemctl enable --now registry"
+                : "registry agent -config-dir=" + directory;
+    }
+
+    private static void printJoinSteps(
+            Terminal terminal, NodeOptions options, String address, String key) {
+        if (options.servers().isEmpty() && InetAddress.ofLiteral(address).isLoopbackAddress()) {
+            return;
+        }
+        printStep(
+                terminal,
+                options.servers().size() > 1
+                        ? "On each of the other servers, run:"
+                        : "To add a server, run this command on its host:",
+                options.forOtherNode(true, address).command(key));
+        printStep(
+                terminal,
+                "On each client node, run:",
+                options.forOtherNode(false, address).command(key));
+        terminal.println("\nThese commands contain the gossip key. Keep it secret.");
+    }
+
+    private static void printTokenSteps(Terminal terminal, boolean isFirstServer) {
+        if (isFirstServer) {
+            printStep(
+                    terminal,
+                    "When all servers are running, create the first management token:",
+                    "registry acl bootstrap");
+        }
+        printStep(
+                terminal,
+                "Scheduled snapshots need a token. With the management token, run on each server:",
+                "export CONSUL_HTTP_TOKEN=SECRET_ID",
+                "token=$(registry acl token create -description=\"server $HOSTNAME\""
+                        + " -policy-name=global-management | awk '/^SecretID/ {print $2}')",
+                "registry acl set-agent-token agent \"$token\"");
+    }
+
+    private static void printStep(Terminal terminal, String instruction, String... commands) {
+        terminal.println("\n" + instruction + "\n");
+        Stream.of(commands).forEach(command -> terminal.println("    " + command));
+    }
+}
