@@ -137,7 +137,7 @@ final class LocalCheck {
      * Returns whether the catalog shows a failure of this check that the agent did not save to disk
      * before it restarted. This is the case if the catalog's warning or critical status is newer
      * than the result restored from disk. Returns false if the check is already critical or has
-     * produced a new result since startup.
+     * produced a new result since startup. A result that is merely outdated is not a failure.
      */
     boolean missedFailure(HealthCheck inCatalog) {
         Instant since = inCatalog.since();
@@ -146,6 +146,7 @@ final class LocalCheck {
                 && belongsTo(inCatalog.serviceId())
                 && !view.status().equals(HealthCheck.CRITICAL)
                 && !inCatalog.status().equals(HealthCheck.PASSING)
+                && !inCatalog.output().equals(HealthCheck.OUTDATED_OUTPUT)
                 && since != null
                 && since.toEpochMilli() > resultMillis;
     }

@@ -144,6 +144,20 @@ class CatalogSyncTest {
     }
 
     @Test
+    void checkThatStartsAsPassingStaysPassingAfterRestartOfFailedNode() throws Exception {
+        Definitions files = files(Checks.ttl("exempt", TTL, "passing"));
+        open(files).updateTtl(ALLOW_ALL, "exempt", "passing", "");
+        awaitPassing("exempt");
+        local.close();
+        clock.advance(Duration.ofSeconds(10));
+        expireInCatalog(clock.now(), List.of("exempt"));
+
+        open(files);
+
+        awaitPassing("exempt");
+    }
+
+    @Test
     void runsCheckAgainWhenItsResultIsOutdated() throws Exception {
         Path runs = dir.resolve("runs");
         open(files(Checks.script("script", Duration.ofHours(1), "echo run >> " + runs)));
