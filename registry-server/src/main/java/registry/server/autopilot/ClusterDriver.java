@@ -73,7 +73,7 @@ final class ClusterDriver implements AutoCloseable {
     private final PeersFile peersFile;
     private final ServerStatusPoller poller;
     private final Loop loop = new Loop("cluster", CLOCK, _ -> step());
-    private final VoterManager voters = new VoterManager(this::view, loop::wake);
+    private final VoterManager voters = new VoterManager(this::view, loop::wake, CLOCK);
     private final HeapMonitor heap = HeapMonitor.ofProcess();
     private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 

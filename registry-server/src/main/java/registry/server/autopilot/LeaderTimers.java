@@ -5,10 +5,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import registry.common.task.Clock;
 
 /**
  * The measurements of time that a {@link ClusterView} needs on the leader. All timestamps are
- * {@link System#nanoTime} values. This class is thread-safe.
+ * {@link Clock#nanos} values. This class is thread-safe.
  */
 final class LeaderTimers {
     /** The time without contact after which a learner's stabilization time starts over. */

@@ -6,8 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -15,6 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.common.os.DiskIo;
+import registry.common.task.Clock;
 import registry.rpc.membership.ClusterNotes.Server;
 import registry.server.raft.Consensus;
 import registry.server.raft.Consensus.Peer;
@@ -27,12 +26,14 @@ import registry.server.raft.RaftMembers;
  * LeaderRules} and for operators.
  */
 final class VoterManager {
-    private static final long WAIT_TIMEOUT_SECONDS = 5;
+    private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
     private static final Logger log = LoggerFactory.getLogger(VoterManager.class);
 
     private final Supplier<ClusterView> latest;
     private final Runnable onChanged;
-    private final LeaderTimers timers = new LeaderTimers(System.nanoTime());
+    private final Clock clock;
+    private final LeaderTimers timers;
 
     /**
      * The permit to change the membership, to transfer leadership on request, or to raise the
@@ -51,9 +52,11 @@ final class VoterManager {
      * @param latest supplies the most recent view
      * @param onChanged called after the membership has changed
      */
-    VoterManager(Supplier<ClusterView> latest, Runnable onChanged) {
+    VoterManager(Supplier<ClusterView> latest, Runnable onChanged, Clock clock) {
         this.latest = latest;
         this.onChanged = onChanged;
+        this.clock = clock;
+        this.timers = new LeaderTimers(clock.nanos());
     }
 
     /** Takes the permit unless another thread holds it or waits for it. */
@@ -157,7 +160,7 @@ final class VoterManager {
             }
             if (!isVoter || alive.contains(raftId)) {
                 // Report the delay first. If the leader removes itself, its successor must know.
-                timers.onRemoved(raftId, System.nanoTime());
+                timers.onRemoved(raftId, clock.nanos());
                 onChanged.run();
             }
             apply(
@@ -209,7 +212,7 @@ final class VoterManager {
 
     void startTransfer(JraftNode node, Action.Transfer transfer) {
         if (transferToAny(node, transfer.raftIds())) {
-            timers.onTransfer(System.nanoTime());
+            timers.onTransfer(clock.nanos());
             log.warn("transferring leadership because {}", transfer.reason());
         }
     }
@@ -260,13 +263,15 @@ final class VoterManager {
     }
 
     /** Returns whether the condition became true before the timeout. */
-    private static boolean await(BooleanSupplier done) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(WAIT_TIMEOUT_SECONDS);
+    private boolean await(BooleanSupplier done) {
+        long deadline = clock.nanos() + WAIT_TIMEOUT.toNanos();
         while (!done.getAsBoolean()) {
-            if (System.nanoTime() - deadline >= 0 || Thread.currentThread().isInterrupted()) {
+            if (clock.nanos() - deadline >= 0 || Thread.currentThread().isInterrupted()) {
                 return false;
             }
-            LockSupport.parkNanos(10_000_000);
+            var elapsed = new Semaphore(0);
+            clock.after(POLL_INTERVAL, elapsed::release);
+            elapsed.acquireUninterruptibly();
         }
         return true;
     }
