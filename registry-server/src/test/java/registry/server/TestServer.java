@@ -3,6 +3,9 @@ package registry.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -32,8 +35,11 @@ import registry.rpc.membership.MembershipView;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
+import registry.server.fsm.Fsm;
 import registry.server.raft.LocalConsensus;
 import registry.server.rpc.TokenResolver;
+import registry.server.state.State;
+import registry.server.state.StateCodec;
 
 /**
  * A test server that runs on {@link LocalConsensus} with a manual clock and fake gossip. It
@@ -194,6 +200,17 @@ public final class TestServer implements AutoCloseable {
         /** Cancels the read. */
         public void abort() {
             thread.interrupt();
+        }
+    }
+
+    /** Returns a copy of the replicated state, as it is loaded from a Raft snapshot. */
+    public State state() {
+        try {
+            var out = new ByteArrayOutputStream();
+            consensus.applier().snapshot().writeTo(out);
+            return new StateCodec(Fsm.TABLES).read(new ByteArrayInputStream(out.toByteArray()));
+        } catch (IOException e) {
+            throw new AssertionError(e);
         }
     }
 

@@ -85,13 +85,11 @@ public final class AclFeature implements Feature {
         List<LeaderTask> tasks = new ArrayList<>();
         if (config.enabled()) {
             tasks.add(new LeaderTask("tokens", _ -> maintainTokens(server)));
-            if (config.trustsMembers()) {
-                var binder =
-                        new NodeTokenBinder(
-                                server.store(), server.internalProposer(), server.members());
-                tasks.add(new LeaderTask("nodes", binder::run));
-            }
         }
+        // Even without ACLs, the binding identifies the installation that owns a node.
+        var binder =
+                new NodeTokenBinder(server.store(), server.internalProposer(), server.members());
+        tasks.add(new LeaderTask("nodes", binder::run));
         return tasks;
     }
 

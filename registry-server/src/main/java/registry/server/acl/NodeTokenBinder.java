@@ -17,8 +17,8 @@ import registry.server.state.StateStore;
 /**
  * The leader task that binds each node to its agent's node token. An agent generates this token
  * itself and announces the token's digest in gossip. The first announced token is bound to the node
- * until the node is removed from the catalog. Any other token that is announced for that node has
- * only the permissions of the anonymous token.
+ * until the node is removed from the catalog. Any other token that is announced for that node
+ * belongs to a new installation, and has only the permissions of the anonymous token.
  */
 public final class NodeTokenBinder {
     private static final Logger log = LoggerFactory.getLogger(NodeTokenBinder.class);
@@ -75,8 +75,8 @@ public final class NodeTokenBinder {
                     true,
                     Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
             log.warn(
-                    "agent's node token has only anonymous permissions because the node name is "
-                            + "bound to another token until that token's agent has failed: node={}",
+                    "agent has a new data directory, and cannot take over its node until the "
+                            + "previous agent has failed: node={}",
                     announced.node());
         }
     }

@@ -17,6 +17,7 @@ import registry.rpc.membership.MembershipView.Peer;
 import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
+import registry.server.config.AclConfig;
 import registry.server.raft.Consensus;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -35,9 +36,9 @@ import registry.server.state.StateView;
  *   <li>An external node, which is registered without an agent, is not affected when a member with
  *       the same name fails or leaves. If ACLs are enabled, a live member with that name also
  *       cannot take over the node.
- *   <li>A member cannot change the address of a node that is bound to an agent's token. The member
- *       is reported as failed until the agent has registered the new address with that token. This
- *       does not apply to a new installation, which replaces the node instead.
+ *   <li>A member cannot change the address of a {@linkplain #isProtected protected} node. The
+ *       member is reported as failed until the agent has registered the new address with its token.
+ *       This does not apply to a new installation, which replaces the node instead.
  * </ol>
  *
  * <p>Rules 1 and 4 report a member as left or failed only after {@link #CONFIRMATION_DELAY}. The
@@ -52,7 +53,7 @@ public final class CatalogMembers implements MembershipView {
     private final MembershipView gossip;
     private final StateStore store;
     private final ClusterMembers cluster;
-    private final boolean aclEnabled;
+    private final AclConfig acl;
     private final Clock clock;
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
 
@@ -66,12 +67,12 @@ public final class CatalogMembers implements MembershipView {
             MembershipView gossip,
             StateStore store,
             Consensus consensus,
-            boolean aclEnabled,
+            AclConfig acl,
             Clock clock) {
         this.gossip = gossip;
         this.store = store;
         this.cluster = new ClusterMembers(consensus);
-        this.aclEnabled = aclEnabled;
+        this.acl = acl;
         this.clock = clock;
     }
 
@@ -97,7 +98,7 @@ public final class CatalogMembers implements MembershipView {
         for (Peer member : members) {
             Node node = CatalogTable.node(catalog, member.name());
             boolean isAlive = member.state() == State.ALIVE;
-            if (isAlive && aclEnabled && claimsExternalNode(catalog, node, member)) {
+            if (isAlive && acl.enabled() && claimsExternalNode(catalog, node, member)) {
                 warn(
                         member,
                         "an external node (a catalog node without an agent) already has this "
@@ -115,7 +116,7 @@ public final class CatalogMembers implements MembershipView {
                 view.add(withState(member, State.STARTING));
             } else if (node != null
                     && !node.address().equals(member.address())
-                    && AclTables.boundTo(catalog, node.node()) != null
+                    && isProtected(catalog, node)
                     && !isNewInstallation(catalog, node, member)) {
                 view.add(afterConfirmation(member, State.FAILED, conflicts));
             } else {
@@ -127,13 +128,25 @@ public final class CatalogMembers implements MembershipView {
     }
 
     /**
+     * Returns whether ACLs protect a node from forged gossip. This requires that the node is bound
+     * to a token with which its agent can update the node itself.
+     */
+    boolean isProtected(StateView catalog, Node node) {
+        return acl.enabled()
+                && acl.trustsMembers()
+                && AclTables.boundTo(catalog, node.node()) != null;
+    }
+
+    /**
      * Returns whether a node was registered through the catalog API and has no agent. Without ACLs,
      * a member with the node's ID counts as its agent.
      */
     private boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
         return node != null
                 && !hasAgent(catalog, node)
-                && (aclEnabled || node.id().isEmpty() || !node.id().equals(Keys.fold(member.id())));
+                && (acl.enabled()
+                        || node.id().isEmpty()
+                        || !node.id().equals(Keys.fold(member.id())));
     }
 
     private boolean claimsExternalNode(StateView catalog, @Nullable Node node, Peer member) {

@@ -19,7 +19,7 @@ public final class MemberHealthFeature implements Feature {
                         server.members(),
                         server.store(),
                         server.consensus(),
-                        config.acl().enabled(),
+                        config.acl(),
                         server.clock());
         var reconciler =
                 new SerfHealthReconciler(

@@ -46,8 +46,9 @@ import registry.server.state.StateStore;
  *       critical once its probes have failed for about as long as gossip takes to detect a failure.
  *   <li>Gossip reported the member as failed or left at the start of the term. This server may have
  *       been partitioned and hold an outdated record, so a probe must confirm the record.
- *   <li>Gossip has dropped the member or reports it as left, but the node is bound to an agent's
- *       token. Gossip can be forged, so a probe must fail before the node is deregistered.
+ *   <li>Gossip has dropped the member or reports it as left, but the node is {@linkplain
+ *       CatalogMembers#isProtected protected}. Gossip can be forged, so a probe must fail before
+ *       the node is deregistered.
  *   <li>A new installation has the name of a node, which it may replace only if that has failed.
  * </ul>
  *
@@ -96,7 +97,7 @@ public final class SerfHealthReconciler {
 
     private final StateStore store;
     private final CatalogEndpoint catalog;
-    private final MembershipView members;
+    private final CatalogMembers members;
     private final String self;
     private final Duration reconnectTimeout;
     private final Clock clock;
@@ -132,7 +133,7 @@ public final class SerfHealthReconciler {
     public SerfHealthReconciler(
             StateStore store,
             CatalogEndpoint catalog,
-            MembershipView members,
+            CatalogMembers members,
             String self,
             Duration reconnectTimeout,
             Clock clock) {
@@ -250,12 +251,12 @@ public final class SerfHealthReconciler {
 
     /**
      * Returns whether a node may be deregistered after gossip has dropped its member or reported it
-     * as left. A node that is bound to an agent's token may be deregistered only if the last probe
-     * of its address failed. Without this rule, an attacker could forge gossip to remove the node
-     * and then claim its name with another token.
+     * as left. A protected node may be deregistered only if the last probe of its address failed.
+     * Without this rule, an attacker could forge gossip to remove the node and then claim its name
+     * with another token.
      */
     private boolean mayDeregister(Node node) {
-        return AclTables.boundTo(store.current(), node.node()) == null || prober.isFailing(node);
+        return !members.isProtected(store.current(), node) || prober.isFailing(node);
     }
 
     private boolean isConfirmedGone(Node node) {
@@ -337,7 +338,7 @@ public final class SerfHealthReconciler {
      */
     private boolean hasFailed(State state, Node node) {
         boolean isCritical = HealthCheck.CRITICAL.equals(serfHealth(state, node.node()));
-        if (AclTables.boundTo(state, node.node()) == null) {
+        if (!members.isProtected(state, node)) {
             return isCritical || prober.isFailing(node);
         }
         return isCritical ? prober.isFailing(node) : prober.hasTimedOut(node);
@@ -363,22 +364,21 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Rejects a member that would rename a node that is bound to a token. Node IDs and digests are
-     * public, so only the agent's authenticated registration may rename such a node.
+     * Rejects a member that would rename a protected node. Node IDs and digests are public, so only
+     * the agent's authenticated registration may rename such a node.
      */
-    private static void rejectForeignId(State state, MembershipView.Peer member) {
+    private void rejectForeignId(State state, MembershipView.Peer member) {
         Node sameId = CatalogTable.nodeById(state, member.id());
         if (sameId == null || Keys.fold(sameId.node()).equals(Keys.fold(member.name()))) {
             return;
         }
-        String node = sameId.node();
-        if (AclTables.boundTo(state, node) != null) {
+        if (members.isProtected(state, sameId)) {
             throw ApiException.rejected(
                     "node ID %s already belongs to node %s, which is bound to an agent's token. "
                             + "If the node was renamed and its agent does not register the new "
                             + "name, deregister the old name from the catalog. If two hosts "
                             + "share this ID, give each a unique node_id",
-                    member.id(), node);
+                    member.id(), sameId.node());
         }
     }
 

@@ -4,9 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -27,10 +24,7 @@ import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
-import registry.server.fsm.Fsm;
 import registry.server.leader.CatalogMembers;
-import registry.server.state.State;
-import registry.server.state.StateCodec;
 
 /**
  * Tests how the leader binds node tokens to nodes. Each agent announces the digest of its node
@@ -70,19 +64,9 @@ class NodeTokenBinderTest {
         test.members.put(node, "10.0.0.1", 0, state, id, metadata);
     }
 
-    private State state() {
-        try {
-            var out = new ByteArrayOutputStream();
-            test.consensus.applier().snapshot().writeTo(out);
-            return new StateCodec(Fsm.TABLES).read(new ByteArrayInputStream(out.toByteArray()));
-        } catch (IOException e) {
-            throw new AssertionError(e);
-        }
-    }
-
     private void awaitBound(String node, String secret) {
         await().until(() ->
-                StateTokenResolver.digest(secret).equals(AclTables.boundTo(state(), node)));
+                StateTokenResolver.digest(secret).equals(AclTables.boundTo(test.state(), node)));
     }
 
     private boolean writes(String secret, String node) {
@@ -134,8 +118,8 @@ class NodeTokenBinderTest {
 
         assertThatThrownBy(() -> writes("forged", "db"))
                 .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
-        assertThat(CatalogTable.node(state(), "db").address()).isEqualTo("10.0.0.5");
-        assertThat(CatalogTable.check(state(), "db", HealthCheck.SERF_HEALTH)).isNull();
+        assertThat(CatalogTable.node(test.state(), "db").address()).isEqualTo("10.0.0.5");
+        assertThat(CatalogTable.check(test.state(), "db", HealthCheck.SERF_HEALTH)).isNull();
     }
 
     @ParameterizedTest
@@ -154,8 +138,8 @@ class NodeTokenBinderTest {
         assertThatThrownBy(
                         () -> TokenContext.as("forged", () -> test.registerAsAgent(EXTERNAL_NODE)))
                 .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
-        assertThat(CatalogTable.node(state(), "db").address()).isEqualTo("10.0.0.5");
-        assertThat(CatalogTable.hasSerfHealth(state(), "db")).isFalse();
+        assertThat(CatalogTable.node(test.state(), "db").address()).isEqualTo("10.0.0.5");
+        assertThat(CatalogTable.hasSerfHealth(test.state(), "db")).isFalse();
     }
 
     @Test
@@ -174,7 +158,7 @@ class NodeTokenBinderTest {
         announce("invented", ANOTHER, "forged");
         awaitReconciliation();
 
-        assertThat(CatalogTable.node(state(), "db")).isNotNull();
+        assertThat(CatalogTable.node(test.state(), "db")).isNotNull();
     }
 
     @Test
@@ -190,7 +174,7 @@ class NodeTokenBinderTest {
             test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
             return serfHealth("web").equals(HealthCheck.CRITICAL);
         });
-        assertThat(CatalogTable.node(state(), "web").address()).isEqualTo("10.0.0.1");
+        assertThat(CatalogTable.node(test.state(), "web").address()).isEqualTo("10.0.0.1");
 
         TokenContext.as(
                 "first",
@@ -206,12 +190,13 @@ class NodeTokenBinderTest {
         test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
         member("web", WEB, MembershipView.State.LEFT, Map.of());
         awaitReconciliation();
-        assertThat(AclTables.boundTo(state(), "web")).isEqualTo(StateTokenResolver.digest("first"));
+        assertThat(AclTables.boundTo(test.state(), "web"))
+                .isEqualTo(StateTokenResolver.digest("first"));
 
         test.members.respondToProbes("web", MembershipView.ProbeResult.AGENT_DOWN);
         await().until(() -> {
             test.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
-            return AclTables.boundTo(state(), "web") == null;
+            return AclTables.boundTo(test.state(), "web") == null;
         });
     }
 
@@ -236,10 +221,11 @@ class NodeTokenBinderTest {
         test.members.respondToProbes("web", MembershipView.ProbeResult.NOT_FOUND);
         await().until(() -> {
             test.nanos.addAndGet(Duration.ofSeconds(10).toNanos());
-            return StateTokenResolver.digest("second").equals(AclTables.boundTo(state(), "web"));
+            return StateTokenResolver.digest("second")
+                    .equals(AclTables.boundTo(test.state(), "web"));
         });
-        assertThat(CatalogTable.check(state(), "web", "disk")).isNull();
-        assertThat(CatalogTable.node(state(), "web").address()).isEqualTo(address);
+        assertThat(CatalogTable.check(test.state(), "web", "disk")).isNull();
+        assertThat(CatalogTable.node(test.state(), "web").address()).isEqualTo(address);
     }
 
     @Test
@@ -249,7 +235,7 @@ class NodeTokenBinderTest {
     }
 
     private String serfHealth(String node) {
-        return CatalogTable.check(state(), node, HealthCheck.SERF_HEALTH).status();
+        return CatalogTable.check(test.state(), node, HealthCheck.SERF_HEALTH).status();
     }
 
     /** Waits until the leader has processed every member that was added before this call. */
@@ -290,17 +276,18 @@ class NodeTokenBinderTest {
                         DefaultPolicy.DENY,
                         _ -> List.of(new StateTokenResolver.Claim("web", "", true)));
 
-        assertThat(tokens.resolve(state(), "first").accessor()).isEqualTo("node web");
-        assertThat(tokens.resolve(state(), "second").accessor()).isEqualTo(Authorizer.ANONYMOUS);
+        assertThat(tokens.resolve(test.state(), "first").accessor()).isEqualTo("node web");
+        assertThat(tokens.resolve(test.state(), "second").accessor())
+                .isEqualTo(Authorizer.ANONYMOUS);
     }
 
     @Test
     void bindsAgentOnceItAnnouncesToken() {
         member("old", ANOTHER, MembershipView.State.ALIVE, Map.of());
-        await().until(() -> CatalogTable.node(state(), "old") != null);
+        await().until(() -> CatalogTable.node(test.state(), "old") != null);
         announce("db", "aaaaaaaa-1111-2222-3333-444444444404", "third");
         awaitBound("db", "third");
-        assertThat(AclTables.boundTo(state(), "old")).isNull();
+        assertThat(AclTables.boundTo(test.state(), "old")).isNull();
 
         announce("old", ANOTHER, "new");
         awaitBound("old", "new");
@@ -311,7 +298,7 @@ class NodeTokenBinderTest {
         announce("thief", WEB, "second");
         announce("db", ANOTHER, "third");
         awaitBound("db", "third");
-        assertThat(CatalogTable.node(state(), "thief")).isNull();
+        assertThat(CatalogTable.node(test.state(), "thief")).isNull();
         assertThat(writes("first", "web")).isTrue();
     }
 
@@ -320,7 +307,7 @@ class NodeTokenBinderTest {
         announce("evil", WEB, "first");
         awaitReconciliation();
 
-        assertThat(CatalogTable.node(state(), "evil")).isNull();
+        assertThat(CatalogTable.node(test.state(), "evil")).isNull();
         assertThat(writes("first", "web")).isTrue();
     }
 
@@ -340,8 +327,8 @@ class NodeTokenBinderTest {
         TokenContext.as("first", () -> test.registerAsAgent(renamed));
 
         awaitBound("renamed", "first");
-        assertThat(CatalogTable.node(state(), "web")).isNull();
-        assertThat(CatalogTable.check(state(), "renamed", "disk")).isNotNull();
+        assertThat(CatalogTable.node(test.state(), "web")).isNull();
+        assertThat(CatalogTable.check(test.state(), "renamed", "disk")).isNotNull();
     }
 
     @Test

@@ -4,15 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.ProbeResult;
 import registry.server.TestServer;
+import registry.server.acl.AclTables;
 
 class SerfHealthReconcilerTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555501";
@@ -275,5 +279,53 @@ class SerfHealthReconcilerTest {
             await().until(() -> health(node).contains("\"passing\""));
             assertThat(test.text("GET /v1/catalog/node/", node)).doesNotContain("\"web\"");
         }
+    }
+
+    /** ACLs are disabled, so only the node token distinguishes the two installations. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void reinstalledAgentWithTheSameNodeIdInheritsNothing(boolean hasFailed) {
+        announce("10.0.0.2", MembershipView.State.ALIVE, "first");
+        await().until(() -> AclTables.boundTo(test.state(), "n2") != null);
+        test.register(
+                """
+                {"Node":"n2","SkipNodeUpdate":true,"Service":{"Service":"web"}}\
+                """);
+        test.write("PUT /v1/session/create", "", Map.of("Node", "n2", "NodeChecks", List.of()));
+        if (hasFailed) {
+            announce("10.0.0.2", MembershipView.State.FAILED, "first");
+            await().until(() -> health("n2").contains("\"critical\""));
+        }
+
+        announce("10.0.0.2", MembershipView.State.ALIVE, "second");
+
+        await().until(() -> test.text("GET /v1/catalog/service/", "web").equals("[]"));
+        await().until(() -> health("n2").contains("\"passing\""));
+        assertThat(test.text("GET /v1/session/node/", "n2")).isEqualTo("[]");
+    }
+
+    @Test
+    void withoutAclsGossipMovesAndRenamesNodeThatHasNodeToken() {
+        announce("10.0.0.2", MembershipView.State.ALIVE, "first");
+        await().until(() -> AclTables.boundTo(test.state(), "n2") != null);
+
+        announce("10.0.0.9", MembershipView.State.ALIVE, "first");
+        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains("10.0.0.9"));
+
+        test.members.forget("n2");
+        test.members.put(
+                "n3",
+                "10.0.0.9",
+                0,
+                MembershipView.State.ALIVE,
+                NODE_ID,
+                Map.of(MembershipView.NODE_TOKEN, "first"));
+        await().until(() -> health("n3").contains("\"passing\""));
+        assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
+    }
+
+    private void announce(String address, MembershipView.State state, String tokenDigest) {
+        test.members.put(
+                "n2", address, 0, state, NODE_ID, Map.of(MembershipView.NODE_TOKEN, tokenDigest));
     }
 }
