@@ -795,6 +795,7 @@ public class MembershipProtocol {
             return;
         }
         olderNameHolder = record;
+        boolean isNewConflict = !nameConflict.isClaimed(time());
         if (nameConflict.onClaim(time())) {
             node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));
         } else if (nameConflict.isAccepted()) {
@@ -802,6 +803,9 @@ public class MembershipProtocol {
                     "node name conflict; this agent keeps running but is not visible to "
                             + "other members: ";
             node.emit(new ProtocolAction.Log(Level.ERROR, line + record.nameConflictMessage()));
+        } else if (isNewConflict) {
+            String line = "node name conflict; this agent stops if the conflict persists: ";
+            node.emit(new ProtocolAction.Log(Level.WARN, line + record.nameConflictMessage()));
         }
         scheduleClaim(record);
     }

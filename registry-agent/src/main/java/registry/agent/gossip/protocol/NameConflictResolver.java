@@ -126,6 +126,11 @@ final class NameConflictResolver {
         reports.last = Dispute.NEVER;
     }
 
+    /** Returns whether an older process has recently claimed this node's name or ID. */
+    boolean isClaimed(long now) {
+        return claims.isActive(now);
+    }
+
     /**
      * Records that an older process at another address has claimed this node's name or ID.
      *

@@ -132,6 +132,21 @@ class MembershipProtocolTest {
     }
 
     @Test
+    void logsNameConflictOnceBeforeItIsConfirmed() {
+        MembershipProtocol protocol = protocol(member("n1", 8301));
+        MemberRecord older = TestRecords.forge(member("n2", 8302), Map.of("Name", "n1"));
+        var claim =
+                new ProtocolEvent.Message(
+                        older.process(), GossipMessage.of(older, 60_000, List.of()));
+
+        assertThat(protocol.step(10, claim))
+                .anyMatch(output ->
+                        output instanceof ProtocolAction.Log entry
+                                && entry.line().contains(older.nameConflictMessage()));
+        assertThat(protocol.step(510, claim)).noneMatch(ProtocolAction.Log.class::isInstance);
+    }
+
+    @Test
     void resendsRecordAfterLiveMemberReconnects() {
         MemberRecord self = member("n1", 8301);
         MemberRecord other = member("n2", 8302);
