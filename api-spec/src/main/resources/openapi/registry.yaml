@@ -601,7 +601,7 @@ paths:
       tags: [health]
       summary: Read the cluster health summary
       description: |-
-        Not in Consul. Returns the overall state of the cluster and its current problems, most severe first. The web
+        Not in Consul. Returns the overall state of the cluster and one problem for each cause. The web
         UI and `registry status` display this summary. The summary includes only data that the token may read. The
         request never blocks. If the cluster has no leader, the response shows the last known state.
 
@@ -611,7 +611,7 @@ paths:
         - $ref: '#/components/parameters/pretty'
         - name: service
           in: query
-          description: Name of a service to include even if it is healthy.
+          description: Name of a service to include in `ServiceStates` even if it is healthy.
           schema: {type: string}
       responses:
         '200':
@@ -620,6 +620,40 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/HealthSummary'}
         '403': {$ref: '#/components/responses/AclForbidden'}
+  /v1/health/dismiss/{id}:
+    parameters:
+      - name: id
+        in: path
+        required: true
+        description: The `ID` of a problem in the health summary.
+        schema: {type: string}
+    put:
+      operationId: healthDismiss
+      tags: [health]
+      summary: Dismiss a problem
+      description: |-
+        Not in Consul. Ends a problem about a service, node or HAProxy that has disappeared. Only a problem with
+        `Dismissible` set can be dismissed. For an HAProxy, the request deletes its last status report. The problem is
+        reported again if the service or HAProxy returns and then disappears again.
+
+        Required ACL: `operator:write`.
+      parameters:
+        - $ref: '#/components/parameters/dc'
+        - $ref: '#/components/parameters/pretty'
+      responses:
+        '200':
+          description: The problem has been dismissed.
+          content:
+            application/json:
+              schema: {type: boolean}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404':
+          description: No current problem has this ID.
+          content:
+            text/plain:
+              schema: {type: string}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/history:
     get:
       operationId: healthHistory
@@ -627,7 +661,8 @@ paths:
       summary: List recent health changes
       description: |-
         Not in Consul. Returns recent changes, newest first. A change is recorded when a check changes status, when a
-        service is registered or deregistered, and when a node fails or recovers. Leader elections are also recorded.
+        service is registered or deregistered, and when a node fails or recovers. Leader elections and changes of
+        each service's state in the health summary are also recorded.
         The servers keep at most 100 changes per check and 20,000 changes in total, and discard the oldest changes first.
 
         Required ACL: `node:read` and `service:read`.
@@ -661,6 +696,11 @@ paths:
           in: query
           allowEmptyValue: true
           description: Includes leader elections in the response. The other filters do not apply to elections. A single-server cluster records no elections.
+          schema: {type: string}
+        - name: states
+          in: query
+          allowEmptyValue: true
+          description: Includes the changes of each service's state in the health summary. The other filters apply to them. These entries belong to no node, so they require `node:read` on the prefix `""`.
           schema: {type: string}
         - name: limit
           in: query
@@ -4484,7 +4524,7 @@ components:
       description: The overall health of the cluster and its current problems.
       properties:
         State: {$ref: '#/components/schemas/HealthState'}
-        Message: {type: string, description: A one-sentence summary.}
+        Message: {type: string, description: A short headline.}
         Leader:
           type: boolean
           description: Whether the cluster has a reachable leader. If `false`, the summary shows the last known state.
@@ -4500,49 +4540,71 @@ components:
             Servers: {type: integer, description: Number of Raft voters.}
             HealthyServers: {type: integer, description: Number of voters that are reachable and that Autopilot considers healthy.}
             FailureTolerance: {type: integer, description: Number of currently healthy servers that can fail without a loss of quorum.}
+            LoadBalancers: {type: integer, description: Number of HAProxy instances whose status is being reported.}
         Problems:
           type: array
+          items: {$ref: '#/components/schemas/HealthProblem'}
+          description: One problem for each cause, most severe first.
+        ServiceStates:
+          type: array
+          items: {$ref: '#/components/schemas/ServiceState'}
+          description: The services that are not healthy, most severe first. The list includes services that are down because they have no instances.
+    HealthProblem:
+      type: object
+      description: One cause of failures, together with the services that it affects.
+      properties:
+        ID: {type: string, description: 'An opaque ID that is unique in the summary. It stays the same while the problem lasts, even if the kind or the state changes.'}
+        Kind:
+          type: string
+          enum: [no_leader, server_unavailable, server_waiting, repeated_elections, foreign_servers, foreign_clients, certificate_expiry, acl_replication, checks_failing, requests_failing, instances_unreachable, no_instances, registration_failed, node_unreachable, node_left, node_maintenance, node_check, agent_warning, haproxy_stopped, haproxy_not_reporting, haproxy_error, haproxy_no_instance, haproxy_certificate, haproxy_out_of_sync]
+          description: Kind of the problem.
+        Subject:
+          type: string
+          enum: [servers, service, haproxy, node]
+          description: Type of the affected component.
+        Name: {type: string, description: 'Name of the affected service or node. For HAProxy, the node on which it runs. Empty if there is no single service or node.'}
+        State: {$ref: '#/components/schemas/HealthState'}
+        Title: {type: string, description: A short phrase that names the affected component.}
+        Detail: {type: string, description: The explanation that follows the title. May be empty.}
+        Advice:
+          type: array
+          description: The suggested steps.
           items:
             type: object
             properties:
-              State: {$ref: '#/components/schemas/HealthState'}
-              Kind:
-                type: string
-                enum: [servers, service, haproxy, node]
-                description: Kind of component that the problem affects.
-              Name: {type: string, description: Name of the affected service or node. Empty for problems with the servers as a group and for failed registrations.}
-              Message: {type: string, description: A one-sentence description of the problem.}
-              Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started. Null if the time is unknown.}
-              Healthy: {type: integer, description: Number of healthy instances.}
-              Instances: {type: integer, description: Total number of instances.}
-              Suppressed: {type: boolean, description: 'Whether another problem already explains this one. For example, an unreachable node explains why a service on that node is degraded.'}
-              Services:
-                type: array
-                items: {type: string}
-                description: |-
-                  Services whose backends are affected by an HAProxy problem. Empty if the problem affects HAProxy as a
-                  whole or is not an HAProxy problem.
-              Causes:
-                type: array
-                items:
-                  type: object
-                  properties:
-                    Node: {type: string}
-                    CheckID: {type: string, description: 'ID of the check, unique on its node.'}
-                    Name: {type: string}
-                    Status: {$ref: '#/components/schemas/CheckStatus'}
-                    Since: {type: [string, 'null'], format: date-time}
-                    Output:
-                      type: string
-                      description: First line of the check's output, or the reason for maintenance.
-                    Changes:
-                      type: integer
-                      description: |-
-                        Number of status changes in the last minute. The value is 0 unless the check is flapping.
-                    Instances: {type: array, items: {type: string}, description: IDs of the affected instances.}
-                    Remediation: {type: string, description: A suggested next step. Empty if there is none.}
-                description: The checks that cause the problem, up to a maximum of five. Checks that only report a warning are listed last. Otherwise, the checks that affect the most instances come first.
-          description: The current problems, most severe first.
+              Text: {type: string, description: A sentence without final punctuation.}
+              Command: {type: string, description: The shell command for this step. May be empty.}
+        Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started. Null if the time is unknown.}
+        Dismissible: {type: boolean, description: 'Whether `PUT /v1/health/dismiss/{id}` can end the problem.'}
+        Services: {type: array, items: {type: string}, description: Names of the affected services.}
+        Causes: {type: array, items: {$ref: '#/components/schemas/HealthCause'}, description: 'The failing checks, up to a maximum of five.'}
+    ServiceState:
+      type: object
+      description: The health of one service, as its clients experience it.
+      properties:
+        Name: {type: string}
+        State: {$ref: '#/components/schemas/HealthState'}
+        Title: {type: string, description: A short phrase with the name and the state.}
+        Detail: {type: string, description: The reason for the state.}
+        Since: {type: [string, 'null'], format: date-time, description: Time at which the service entered this state. Null if the time is unknown or the service is healthy.}
+        Healthy: {type: integer, description: Number of instances whose checks are all passing and not flapping.}
+        Instances: {type: integer, description: Total number of instances.}
+        Causes:
+          type: array
+          items: {$ref: '#/components/schemas/HealthCause'}
+          description: The failing checks, up to a maximum of five. Checks that only report a warning are listed last. Otherwise, the checks that affect the most instances come first.
+    HealthCause:
+      type: object
+      description: A failing or flapping check.
+      properties:
+        Node: {type: string}
+        CheckID: {type: string, description: 'ID of the check, unique on its node.'}
+        Name: {type: string}
+        Status: {$ref: '#/components/schemas/CheckStatus'}
+        Since: {type: [string, 'null'], format: date-time}
+        Output: {type: string, description: "First line of the check's output, or the reason for maintenance."}
+        Changes: {type: integer, description: Number of status changes in the last minute. The value is 0 unless the check is flapping.}
+        Instances: {type: array, items: {type: string}, description: IDs of the affected instances.}
     HealthState:
       type: string
       description: |-
@@ -4561,15 +4623,15 @@ components:
         Node: {type: string}
         CheckID:
           type: string
-          description: ID of the check. Empty if a service instance was registered or deregistered. The reserved ID `_leader_election` means that `Node` was elected leader. No check can be registered with that ID.
+          description: ID of the check. Empty if a service instance was registered or deregistered. The reserved ID `_leader_election` means that `Node` was elected leader. The reserved ID `_service_state` means that the state of `ServiceName` in the health summary changed. No check can be registered with these IDs.
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}
-        From: {type: string, description: Previous status. Empty if this change added the check or instance. Also empty for a leader election.}
-        To: {type: string, description: New status. Empty if this change removed the check or instance.}
+        From: {type: string, description: Previous status. Empty if this change added the check or instance. Also empty for a leader election. For `_service_state` the previous state of the service.}
+        To: {type: string, description: New status. Empty if this change removed the check or instance. For `_service_state` this is the new state of the service. That state is empty if the service has no instances and this is not a problem.}
         Output:
           type: string
-          description: First line of the check's output, truncated to 256 characters. For maintenance mode, the field contains the reason instead.
+          description: First line of the check's output, truncated to 256 characters. For maintenance mode and for the state of a service, the field contains the reason instead.
     CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:
       type: object

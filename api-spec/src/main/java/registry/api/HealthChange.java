@@ -11,6 +11,7 @@ import registry.api.json.Strings;
  *       means that the node joined, failed, recovered or was removed.
  *   <li>A service instance was registered or deregistered. In this case, {@code checkId} is empty.
  *   <li>A server was elected leader.
+ *   <li>The state of a service in the health summary changed. See {@link #SERVICE_STATE}.
  * </ul>
  *
  * @param id a unique ID. IDs sort in the order in which the entries were recorded.
@@ -35,11 +36,23 @@ public record HealthChange(
     /** The {@code checkId} of an entry that records the election of {@code node} as Raft leader. */
     public static final String LEADER_ELECTION = "_leader_election";
 
-    /** The error for an attempt to register a check with the ID {@link #LEADER_ELECTION}. */
+    /**
+     * The {@code checkId} of an entry that records a change of a service's {@link
+     * HealthSummary.State}. The state is an empty string if the service has no instances and that
+     * is not a problem. A service that has always been healthy has no such entries.
+     */
+    public static final String SERVICE_STATE = "_service_state";
+
+    /** The {@code output} of the entry for an instance that was removed together with its node. */
+    public static final String REMOVED_WITH_NODE = "removed with its node";
+
+    /** The error for an attempt to register a check with a reserved ID. */
     public static final String RESERVED_ID_ERROR =
-            "Check ID \""
+            "Check ID is reserved for the health history: use an ID other than \""
                     + LEADER_ELECTION
-                    + "\" is reserved for the health history: use another ID";
+                    + "\" and \""
+                    + SERVICE_STATE
+                    + "\"";
 
     private static final int MAX_OUTPUT_LENGTH = 256;
 
@@ -48,7 +61,7 @@ public record HealthChange(
      * case-insensitive.
      */
     public static boolean isReservedId(String checkId) {
-        return checkId.equalsIgnoreCase(LEADER_ELECTION);
+        return checkId.equalsIgnoreCase(LEADER_ELECTION) || checkId.equalsIgnoreCase(SERVICE_STATE);
     }
 
     /**

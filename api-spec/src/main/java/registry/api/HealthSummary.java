@@ -12,16 +12,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param state the state of the most severe problem. If there is no problem, the state is {@code
  *     HEALTHY}, or {@code UNKNOWN} if ACLs hid some of the data.
- * @param message a one-line description of the most severe problem, or of the overall state if
- *     there is no problem
+ * @param message a short headline for the most severe problems, or for the overall state if there
+ *     is no problem
  * @param leader whether the cluster has a reachable leader. Without a leader, the other fields may
  *     be stale.
  * @param complete whether the caller's token was allowed to read all of the data
  * @param services the number of services that were evaluated
  * @param totals the number of instances, nodes and servers, or null if the agent could not reach a
  *     server
- * @param problems the problems, most severe first. If the request has a {@code service} parameter,
- *     the list includes that service even if the service is healthy.
+ * @param problems one problem for each cause, most severe first
+ * @param serviceStates the services that are not healthy, most severe first. The service in the
+ *     request's {@code service} parameter is included even if it is healthy.
  */
 public record HealthSummary(
         State state,
@@ -30,7 +31,8 @@ public record HealthSummary(
         boolean complete,
         int services,
         @Nullable Totals totals,
-        List<Finding> problems) {
+        List<Problem> problems,
+        List<ServiceState> serviceStates) {
     /**
      * The number of service instances, nodes and servers in the cluster. Instances and nodes are
      * counted only if the caller's token can read them.
@@ -41,6 +43,7 @@ public record HealthSummary(
      * @param healthyServers the number of voters that are available
      * @param failureTolerance how many more servers can fail without the cluster losing quorum, or
      *     0 if there is no leader
+     * @param loadBalancers the number of HAProxy instances whose status is being reported
      */
     public record Totals(
             int instances,
@@ -48,7 +51,8 @@ public record HealthSummary(
             int nodes,
             int servers,
             int healthyServers,
-            int failureTolerance) {}
+            int failureTolerance,
+            int loadBalancers) {}
 
     /** A health state. The constants are ordered from most to least severe. */
     public enum State {
@@ -59,6 +63,10 @@ public record HealthSummary(
         /** No problem is visible to the caller, but ACLs hid some of the data. */
         UNKNOWN,
         HEALTHY;
+
+        public boolean isWorseThan(State other) {
+            return compareTo(other) < 0;
+        }
 
         @JsonValue
         public String jsonValue() {
@@ -79,74 +87,216 @@ public record HealthSummary(
         }
     }
 
+    /** The kinds of problems. {@code docs/concepts/health.md} describes each kind. */
+    public enum Kind {
+        NO_LEADER(Subject.SERVERS),
+        SERVER_UNAVAILABLE(Subject.SERVERS),
+        SERVER_WAITING(Subject.SERVERS),
+        REPEATED_ELECTIONS(Subject.SERVERS),
+        FOREIGN_SERVERS(Subject.SERVERS),
+        FOREIGN_CLIENTS(Subject.SERVERS),
+        CERTIFICATE_EXPIRY(Subject.SERVERS),
+        ACL_REPLICATION(Subject.SERVERS),
+        CHECKS_FAILING(Subject.SERVICE),
+        REQUESTS_FAILING(Subject.SERVICE),
+        INSTANCES_UNREACHABLE(Subject.SERVICE),
+        NO_INSTANCES(Subject.SERVICE),
+        REGISTRATION_FAILED(Subject.SERVICE),
+        NODE_UNREACHABLE(Subject.NODE),
+        NODE_LEFT(Subject.NODE),
+        NODE_MAINTENANCE(Subject.NODE),
+        NODE_CHECK(Subject.NODE),
+        AGENT_WARNING(Subject.NODE),
+        HAPROXY_STOPPED(Subject.HAPROXY),
+        HAPROXY_NOT_REPORTING(Subject.HAPROXY),
+        HAPROXY_ERROR(Subject.HAPROXY),
+        HAPROXY_NO_INSTANCE(Subject.HAPROXY),
+        HAPROXY_CERTIFICATE(Subject.HAPROXY),
+        HAPROXY_OUT_OF_SYNC(Subject.HAPROXY);
+
+        private final Subject subject;
+
+        Kind(Subject subject) {
+            this.subject = subject;
+        }
+
+        public Subject subject() {
+            return subject;
+        }
+
+        /** Returns whether the problem is about something that an operator may have retired. */
+        public boolean isDismissible() {
+            return switch (this) {
+                case NO_INSTANCES, NODE_LEFT, HAPROXY_STOPPED, HAPROXY_NOT_REPORTING -> true;
+                default -> false;
+            };
+        }
+
+        @JsonValue
+        public String jsonValue() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
     /**
-     * A problem with the servers, a service, a node or an HAProxy instance.
+     * One cause of failures, together with the services that it affects.
      *
-     * @param name the name of the affected service or node. For HAProxy, this is the node on which
-     *     it runs. The name is empty if the problem is about the servers or about failed service
-     *     registrations.
-     * @param message a description that includes the name of the affected component
+     * @param id unique in the summary, and unchanged while the problem lasts
+     * @param name the name of the affected service or node, or an empty string if there is no
+     *     single one. For HAProxy, this is the node on which it runs.
+     * @param title a short phrase that names the affected component
+     * @param detail the explanation that follows the title, or an empty string
      * @param since when the problem started, or null if unknown
-     * @param healthy the number of instances whose checks are all passing and not flapping, or 0 if
-     *     the problem is not about the health of a service
-     * @param instances the total number of instances, or 0 if the problem is not about the health
-     *     of a service
-     * @param suppressed whether another problem already explains this one. For example, an
-     *     unreachable node explains why a service on that node is degraded.
-     * @param causes the checks that cause the problem, at most {@link #MAX_CAUSES}. Warnings come
-     *     after all other checks. Within each group, checks that affect more instances come first.
-     * @param services the services whose backends are affected by an HAProxy problem. The list is
-     *     empty if the problem affects HAProxy as a whole, and for other kinds of problems.
+     * @param services the names of the affected services
+     * @param causes the failing checks, as in {@link ServiceState#causes}
      */
-    public record Finding(
-            State state,
-            Subject kind,
+    public record Problem(
+            String id,
+            Kind kind,
+            Subject subject,
             String name,
-            String message,
+            State state,
+            String title,
+            String detail,
+            List<Advice> advice,
+            @Nullable Instant since,
+            boolean dismissible,
+            List<String> services,
+            List<Cause> causes) {
+        /**
+         * Returns a problem without advice, start time, services or causes. Its ID consists of the
+         * subject and the name, or is the kind if the name is empty.
+         */
+        public static Problem of(Kind kind, State state, String name, String title, String detail) {
+            String id = name.isEmpty() ? kind.jsonValue() : kind.subject().jsonValue() + ":" + name;
+            return new Problem(
+                    id,
+                    kind,
+                    kind.subject(),
+                    name,
+                    state,
+                    title,
+                    detail,
+                    List.of(),
+                    null,
+                    kind.isDismissible(),
+                    List.of(),
+                    List.of());
+        }
+
+        public Problem withId(String id) {
+            return new Problem(
+                    id,
+                    kind,
+                    subject,
+                    name,
+                    state,
+                    title,
+                    detail,
+                    advice,
+                    since,
+                    dismissible,
+                    services,
+                    causes);
+        }
+
+        public Problem withAdvice(List<Advice> advice) {
+            return new Problem(
+                    id,
+                    kind,
+                    subject,
+                    name,
+                    state,
+                    title,
+                    detail,
+                    advice,
+                    since,
+                    dismissible,
+                    services,
+                    causes);
+        }
+
+        public Problem withSince(@Nullable Instant since) {
+            return new Problem(
+                    id,
+                    kind,
+                    subject,
+                    name,
+                    state,
+                    title,
+                    detail,
+                    advice,
+                    since,
+                    dismissible,
+                    services,
+                    causes);
+        }
+
+        public Problem withServices(List<String> services) {
+            return new Problem(
+                    id,
+                    kind,
+                    subject,
+                    name,
+                    state,
+                    title,
+                    detail,
+                    advice,
+                    since,
+                    dismissible,
+                    services,
+                    causes);
+        }
+
+        public Problem withCauses(List<Cause> causes) {
+            return new Problem(
+                    id,
+                    kind,
+                    subject,
+                    name,
+                    state,
+                    title,
+                    detail,
+                    advice,
+                    since,
+                    dismissible,
+                    services,
+                    causes);
+        }
+
+        /** Returns the title and the detail as one line. */
+        public String describe() {
+            return detail.isEmpty() ? title : title + ": " + detail;
+        }
+    }
+
+    /**
+     * A suggested step.
+     *
+     * @param text a sentence without final punctuation
+     * @param command the shell command for the step, or an empty string
+     */
+    public record Advice(String text, String command) {}
+
+    /**
+     * The health of one service, as its clients experience it.
+     *
+     * @param since when the service entered this state, or null if that is unknown or the service
+     *     is healthy
+     * @param healthy the number of instances whose checks are all passing and not flapping
+     * @param causes the failing checks, at most {@link #MAX_CAUSES}. Warnings come after all other
+     *     checks. Within each group, checks that affect more instances come first.
+     */
+    public record ServiceState(
+            String name,
+            State state,
+            String title,
+            String detail,
             @Nullable Instant since,
             int healthy,
             int instances,
-            boolean suppressed,
-            List<Cause> causes,
-            List<String> services) {
+            List<Cause> causes) {
         public static final int MAX_CAUSES = 5;
-
-        /** Returns a copy that uses {@code defaultSince} if the start time is unknown. */
-        public Finding withDefaultSince(@Nullable Instant defaultSince) {
-            Instant time = since == null ? defaultSince : since;
-            return new Finding(
-                    state,
-                    kind,
-                    name,
-                    message,
-                    time,
-                    healthy,
-                    instances,
-                    suppressed,
-                    causes,
-                    services);
-        }
-
-        /** Returns a problem without instance counts or causes. */
-        public static Finding of(
-                State state, Subject kind, String name, String message, @Nullable Instant since) {
-            return new Finding(
-                    state, kind, name, message, since, 0, 0, false, List.of(), List.of());
-        }
-
-        public Finding withServices(List<String> affected) {
-            return new Finding(
-                    state,
-                    kind,
-                    name,
-                    message,
-                    since,
-                    healthy,
-                    instances,
-                    suppressed,
-                    causes,
-                    affected);
-        }
     }
 
     /**
@@ -159,8 +309,6 @@ public record HealthSummary(
      *     the check is not flapping
      * @param instances the IDs of the service instances that this check affects. The list is empty
      *     if the problem does not concern a service.
-     * @param remediation a suggested fix that includes the command to run, or an empty string if
-     *     there is no suggestion
      */
     public record Cause(
             String node,
@@ -170,6 +318,5 @@ public record HealthSummary(
             @Nullable Instant since,
             String output,
             int changes,
-            List<String> instances,
-            String remediation) {}
+            List<String> instances) {}
 }

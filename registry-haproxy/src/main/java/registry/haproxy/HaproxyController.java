@@ -25,6 +25,7 @@ import registry.haproxy.reconcile.HaproxyProbe;
 import registry.haproxy.reconcile.PublishedServices;
 import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.reconcile.ReportPublisher;
+import registry.haproxy.reconcile.ReportPublisher.Ending;
 import registry.haproxy.reconcile.StatusBoard;
 import registry.haproxy.reconcile.StatusServer;
 import registry.haproxy.runtime.HaproxyProcess;
@@ -188,7 +189,7 @@ final class HaproxyController implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        detach();
+        stop(process == null ? Ending.STOPPED : Ending.STOPPED_WITH_HAPROXY);
         if (process != null && !failed) {
             process.close();
         }
@@ -196,11 +197,15 @@ final class HaproxyController implements AutoCloseable {
 
     /** Stops the controller but leaves a supervised HAProxy running. */
     void detach() throws IOException {
+        stop(Ending.STOPPED);
+    }
+
+    private void stop(Ending ending) throws IOException {
         notifier.stopping();
         publishWatch.interrupt();
         publisher.close();
         reconciler.close();
-        publisher.withdraw(!failed);
+        publisher.withdraw(failed ? Ending.FAILED : ending);
         if (statusServer != null) {
             statusServer.close();
         }

@@ -249,6 +249,7 @@ class PermissionsTest {
                         "POST /v1/operator/raft/transfer-leader")) {
             all.add(writes(ServerRequest.of(TestRoutes.named(what), "", x), OPERATE));
         }
+        all.add(writes("PUT /v1/health/dismiss/", "node:x", "", OPERATE));
         all.add(writes("PUT /v1/operator/autopilot/configuration", "", "{}", OPERATE));
         all.add(reads("Snapshot.Save", "", "", List.of(ACL)));
         for (String step : List.of("Stage", "Commit", "Drop")) {

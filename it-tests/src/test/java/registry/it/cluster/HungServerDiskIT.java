@@ -76,7 +76,9 @@ final class HungServerDiskIT {
                         .containsAnyOf(other.address(), followers.getLast().address()));
         eventually(() ->
                 assertThat(get(other, "/v1/health/summary"))
-                        .contains(leader.name() + ": writes to the data directory are stalled"));
+                        .contains(
+                                leader.name() + " reports a warning",
+                                "writes to the data directory are stalled"));
         eventually(() -> assertThat(get(other, AUTOPILOT)).startsWith("{\"Healthy\":false"));
         assertServesRequests(leader);
 

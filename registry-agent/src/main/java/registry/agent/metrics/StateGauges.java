@@ -59,9 +59,8 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
         for (var state : List.of("down", "flapping", "degraded", "maintenance")) {
             sink.put(
                     "health.services",
-                    summary.problems().stream()
-                            .filter(problem -> problem.kind() == HealthSummary.Subject.SERVICE)
-                            .filter(problem -> problem.state().jsonValue().equals(state))
+                    summary.serviceStates().stream()
+                            .filter(service -> service.state().jsonValue().equals(state))
                             .count(),
                     "state",
                     state);

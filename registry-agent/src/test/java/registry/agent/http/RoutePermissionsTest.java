@@ -95,6 +95,7 @@ class RoutePermissionsTest {
             GET|/v1/health/service/|/v1/health/service/web|web-check|node:node1:read service:web:read|
             GET|/v1/health/service/|/v1/health/service/web?filter=Service.Port==80|web-check|node:node1:read service:web:read|
             GET|/v1/health/history|/v1/health/history|"web"|node:node1:read service:web:read|
+            PUT|/v1/health/dismiss/|/v1/health/dismiss/node:x|-|operator::write|
             GET|/v1/health/summary|/v1/health/summary?service=web|"web"|node:node1:read service:web:read|
             GET|/v1/health/connect/|/v1/health/connect/web|-||
             GET|/v1/health/ingress/|/v1/health/ingress/web|-||

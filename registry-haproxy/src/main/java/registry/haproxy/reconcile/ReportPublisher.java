@@ -228,19 +228,35 @@ public final class ReportPublisher implements AutoCloseable {
         return response.body();
     }
 
+    /** The reason why no more reports will follow. */
+    public enum Ending {
+        /** {@code registry-haproxy} has failed. */
+        FAILED,
+        /** {@code registry-haproxy} was asked to stop, and leaves HAProxy running. */
+        STOPPED,
+        /** {@code registry-haproxy} was asked to stop, and stops HAProxy too. */
+        STOPPED_WITH_HAPROXY
+    }
+
     /**
-     * Destroys the session to signal that no more reports will follow. Call this after {@link
-     * #close}.
-     *
-     * @param graceful true if {@code registry-haproxy} was asked to stop, and false if it failed.
-     *     If true, the report is also deleted, so that the stopped process does not raise an alert.
+     * Marks the report as final after a requested stop, and destroys the session. The report
+     * remains, so that the servers know which services have lost this HAProxy. Call this after
+     * {@link #close}.
      */
-    public void withdraw(boolean graceful) {
+    public void withdraw(Ending ending) {
         if (!session.isEmpty()) {
             try {
                 RegistryClient agent = agents.get().getFirst();
-                if (graceful) {
-                    agent.send("DELETE", key(), new byte[0], REQUEST_TIMEOUT);
+                if (ending != Ending.FAILED) {
+                    ObjectNode last =
+                            bounded(report.get())
+                                    .put("node", node)
+                                    .put("stopped", true)
+                                    .put("reportedAt", clock.now().toString());
+                    if (ending == Ending.STOPPED_WITH_HAPROXY) {
+                        last.put("serving", false);
+                    }
+                    put(agent, key() + "?acquire=" + session, Json.write(last));
                 }
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {

@@ -192,6 +192,7 @@ public final class StatusBoard {
             row.set("unresolvedHosts", Json.mapper().valueToTree(view.unresolved()));
         }
         row.put("failedPercent", errorRates.failedPercent(service.key()));
+        row.put("failingSince", Objects.toString(errorRates.failingSince(service.key()), null));
         ArrayNode failingServers = row.putArray("failingServers");
         ArrayNode differences = row.putArray("differences");
         ArrayNode servers = row.putArray("servers");

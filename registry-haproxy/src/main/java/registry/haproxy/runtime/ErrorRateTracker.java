@@ -5,10 +5,12 @@ import static registry.haproxy.runtime.Statistics.SERVERS;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks, for each backend and server, how many requests failed or got no response in the last 10
@@ -24,6 +26,9 @@ public final class ErrorRateTracker {
      */
     private static final int MIN_FAILURES = 3;
 
+    /** The failure rate at which the health summary reports a service as down. */
+    private static final int OUTAGE_PERCENT = 90;
+
     private static final String BACKEND = "BACKEND";
 
     /** HAProxy's cumulative counters for one backend or server at one point in time. */
@@ -34,6 +39,11 @@ public final class ErrorRateTracker {
      * with the oldest sample.
      */
     private final Map<String, Map<String, List<Sample>>> samples = new HashMap<>();
+
+    /** A period in which a backend's requests fail. */
+    private record Episode(Instant start, boolean isOutage) {}
+
+    private final Map<String, Episode> episodes = new HashMap<>();
 
     /**
      * Samples HAProxy's counters. Call this about once a second.
@@ -66,11 +76,43 @@ public final class ErrorRateTracker {
         samples.values()
                 .forEach(rows ->
                         rows.values().removeIf(window -> window.getLast().timeNanos() != now));
+        episodes.keySet().removeIf(backend -> failedPercent(backend) == 0);
+        samples.keySet().forEach(backend -> updateEpisode(backend, now));
+    }
+
+    private void updateEpisode(String backend, long now) {
+        int percent = failedPercent(backend);
+        Episode current = episodes.get(backend);
+        boolean isOutage = percent >= OUTAGE_PERCENT;
+        if (percent > 0 && (current == null || isOutage && !current.isOutage())) {
+            // The rate lags behind the failures, so look back for the first one in the window.
+            List<Sample> window =
+                    samples.getOrDefault(backend, Map.of()).getOrDefault(BACKEND, List.of());
+            long start =
+                    window.stream()
+                            .filter(sample -> sample.errors() > window.getFirst().errors())
+                            .mapToLong(Sample::timeNanos)
+                            .findFirst()
+                            .orElse(now - WINDOW_NANOS);
+            episodes.put(backend, new Episode(Instant.now().minusNanos(now - start), isOutage));
+        } else if (current != null) {
+            episodes.put(backend, new Episode(current.start(), isOutage));
+        }
     }
 
     /**
-     * Returns the percentage of a backend's requests that failed, rounded down to a multiple of 10.
-     * Returns 0 for fewer than three failures.
+     * Returns when a backend's requests started to fail, or null if they are not failing. If a
+     * partial failure has become an outage, returns the start of the outage.
+     */
+    public @Nullable Instant failingSince(String backend) {
+        Episode episode = episodes.get(backend);
+        return episode == null ? null : episode.start();
+    }
+
+    /**
+     * Returns the percentage of a backend's requests that failed. It is rounded down to 0, 1, 5 or
+     * a multiple of 10, because each change causes a write to the KV store. Returns 0 for fewer
+     * than three failures.
      */
     public int failedPercent(String backend) {
         long requests = 1;
@@ -85,7 +127,11 @@ public final class ErrorRateTracker {
                 failed += newRequests;
             }
         }
-        return failed < MIN_FAILURES ? 0 : (int) Math.min(10, 10 * failed / requests) * 10;
+        int percent = failed < MIN_FAILURES ? 0 : (int) Math.min(100, 100 * failed / requests);
+        if (percent >= 10) {
+            return percent / 10 * 10;
+        }
+        return percent >= 5 ? 5 : Math.min(percent, 1);
     }
 
     /**

@@ -23,6 +23,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.haproxy.RecordingRuntimeApi;
@@ -77,6 +79,19 @@ class StatusBoardTest {
         ObjectNode status = Json.mapper().createObjectNode().put("inSync", false);
         status.putArray("services").add(StatusBoard.of(desired.view(web), slots, errorRates));
         return ReportPublisher.bounded(status);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"9, 0", "10, 1", "49, 1", "87, 5", "199, 10", "1000, 100"})
+    void roundsFailureRateDownAndKeepsItsStartTime(int failures, int percent) throws IOException {
+        sampleCounters(0, "web,BACKEND,0,0,0");
+        sampleCounters(4, "web,BACKEND,1000,1000," + failures);
+        var start = errorRates.failingSince("web");
+        sampleCounters(5, "web,BACKEND,1000,1000," + failures);
+
+        assertThat(errorRates.failedPercent("web")).isEqualTo(percent);
+        assertThat(start != null).isEqualTo(percent > 0);
+        assertThat(errorRates.failingSince("web")).isEqualTo(start);
     }
 
     @Test
@@ -272,11 +287,12 @@ class StatusBoardTest {
             await().atMost(20, SECONDS).until(() -> store.values.containsKey(key));
             assertThat(store.values.get(key)).contains("\"node\":\"lb1\"", "\"state\":\"missing\"");
             publisher.close();
-            publisher.withdraw(false);
+            publisher.withdraw(ReportPublisher.Ending.FAILED);
             assertThat(store.holders).isEmpty();
             assertThat(store.values.get(key)).contains("\"reportedAt\":\"2");
-            publisher.withdraw(true);
-            assertThat(store.values).isEmpty();
+            publisher.withdraw(ReportPublisher.Ending.STOPPED_WITH_HAPROXY);
+            assertThat(store.holders).isEmpty();
+            assertThat(store.values.get(key)).contains("\"stopped\":true", "\"serving\":false");
         }
     }
 }

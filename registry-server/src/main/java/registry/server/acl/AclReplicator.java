@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.AclReplication;
 import registry.api.ApiException;
-import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
-import registry.api.HealthSummary.Subject;
 import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
@@ -276,15 +276,16 @@ public final class AclReplicator implements AutoCloseable {
      * Returns a problem for the health summary if this server is the leader, the last round has
      * failed, and the replication lag is at least a minute. Otherwise returns an empty list.
      */
-    public synchronized List<Finding> findings() {
+    public synchronized List<Problem> findings() {
         if (error.isEmpty()
                 || !checkLeading()
                 || lagStart().isAfter(clock.now().minus(FAILURE_REPORT_DELAY))) {
             return List.of();
         }
-        String text =
-                "Failed to replicate ACLs from datacenter %s: %s".formatted(primary.name(), error);
-        return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, lagStart()));
+        String title = "Failed to replicate ACLs from datacenter " + primary.name();
+        return List.of(
+                Problem.of(Kind.ACL_REPLICATION, State.DEGRADED, "", title, error)
+                        .withSince(lagStart()));
     }
 
     /**

@@ -48,7 +48,8 @@ public final class CatalogFeature implements Feature {
         return List.of(
                 CommandType.of(1, CatalogOp.Register.class, ResultType.BOOLEAN),
                 CommandType.of(2, CatalogOp.Deregister.class, ResultType.BOOLEAN),
-                CommandType.of(60, CatalogOp.RecordElection.class, ResultType.BOOLEAN));
+                CommandType.of(60, CatalogOp.RecordElection.class, ResultType.BOOLEAN),
+                CommandType.of(61, CatalogOp.RecordServiceStates.class, ResultType.BOOLEAN));
     }
 
     @Override

@@ -1,8 +1,11 @@
 package registry.server.catalog;
 
+import java.time.Instant;
+import java.util.List;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
 import registry.api.Node;
+import registry.server.state.Deterministic;
 import registry.server.state.Op;
 import registry.server.state.StateView;
 import registry.server.state.Tx;
@@ -78,6 +81,24 @@ public sealed interface CatalogOp extends Op<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             HealthHistoryTable.recordElection(tx, node, term);
+            return true;
+        }
+    }
+
+    /**
+     * A change of a service's state in the health summary.
+     *
+     * @param state see {@link registry.api.HealthChange#SERVICE_STATE}
+     * @param time when the service entered the state
+     */
+    @Deterministic
+    record StateChange(String service, String state, Instant time, String reason) {}
+
+    /** A command that adds changes of the services' states to the health history. */
+    record RecordServiceStates(List<StateChange> changes) implements CatalogOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            changes.forEach(change -> HealthHistoryTable.recordServiceState(tx, change));
             return true;
         }
     }

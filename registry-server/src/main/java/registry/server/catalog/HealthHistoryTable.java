@@ -29,7 +29,7 @@ public final class HealthHistoryTable {
      * this limit is not recorded. The limit bounds the table's memory use, because entries remain
      * after their check is removed and cannot be deleted through the API.
      */
-    private static final int MAX_NAMES_LENGTH = 1024;
+    public static final int MAX_NAMES_LENGTH = 1024;
 
     private static final HexFormat HEX = HexFormat.of();
     private static final int INDEX_DIGITS = 12;
@@ -81,8 +81,8 @@ public final class HealthHistoryTable {
         add(tx, tx.wallClock(), instance(node, service), "", HealthCheck.PASSING, "");
     }
 
-    static void recordInstanceRemoved(Tx tx, String node, NodeService service) {
-        add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", "");
+    static void recordInstanceRemoved(Tx tx, String node, NodeService service, String reason) {
+        add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", reason);
     }
 
     /**
@@ -106,6 +106,30 @@ public final class HealthHistoryTable {
                     check.name = "Leader election";
                 });
         add(tx, tx.wallClock(), subject, "", HealthCheck.PASSING, "term " + term);
+    }
+
+    /**
+     * Records the state of a service, unless the latest entry already has this state and reason.
+     * Also ignores a change that is older than the latest entry, so that an evaluation that was in
+     * progress during a dismissal cannot undo it.
+     */
+    static void recordServiceState(Tx tx, CatalogOp.StateChange change) {
+        var entries = tx.table(CHANGES).group(BY_SUBJECT, stateSubject(change.service()));
+        HealthChange latest = entries.isEmpty() ? null : entries.get(entries.lastKey());
+        if (latest != null
+                && (change.time().isBefore(latest.time())
+                        || latest.to().equals(change.state())
+                                && latest.output().equals(change.reason()))) {
+            return;
+        }
+        HealthCheck subject =
+                HealthCheck.of(check -> {
+                    check.checkId = HealthChange.SERVICE_STATE;
+                    check.name = "Service state";
+                    check.serviceName = change.service();
+                });
+        String from = latest == null ? "healthy" : latest.to();
+        add(tx, change.time(), subject, from, change.state(), change.reason());
     }
 
     private static void add(
@@ -176,7 +200,14 @@ public final class HealthHistoryTable {
         return check.isMaintenance() ? check.notes() : check.output();
     }
 
+    private static String stateSubject(String service) {
+        return Keys.join("", Keys.fold(service));
+    }
+
     private static String subject(HealthChange change) {
+        if (change.checkId().equals(HealthChange.SERVICE_STATE)) {
+            return stateSubject(change.serviceName());
+        }
         return Keys.join(
                 Keys.fold(change.node()),
                 Keys.fold(change.checkId().isEmpty() ? change.serviceId() : change.checkId()));

@@ -82,6 +82,7 @@ public final class HealthEndpoint {
                             "check",
                             "node-checks",
                             "elections",
+                            "states",
                             "limit"));
 
     private static final String ANY = "any";
@@ -237,6 +238,7 @@ public final class HealthEndpoint {
      * check} parameters. With the {@code node-checks} flag, {@code service} also matches changes to
      * node-level checks on the nodes that run or have run the service. Leader elections are
      * included whenever the {@code elections} flag is set, regardless of the other parameters.
+     * Changes of a service's state are included only with the {@code states} flag.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
         Predicate<HealthChange> serviceFilter =
@@ -253,10 +255,13 @@ public final class HealthEndpoint {
                         .and(matchesParam(request, "node", HealthChange::node))
                         .and(matchesParam(request, "check", HealthChange::checkId));
         boolean withElections = request.has("elections");
+        boolean withStates = request.has("states");
         return change ->
-                change.checkId().equals(HealthChange.LEADER_ELECTION)
-                        ? withElections
-                        : selected.test(change);
+                switch (change.checkId()) {
+                    case HealthChange.LEADER_ELECTION -> withElections;
+                    case HealthChange.SERVICE_STATE -> withStates && selected.test(change);
+                    default -> selected.test(change);
+                };
     }
 
     /**
@@ -268,6 +273,7 @@ public final class HealthEndpoint {
         CatalogTable.instancesOf(state, service).forEach(instance -> nodes.add(instance.node()));
         state.table(HealthHistoryTable.CHANGES).rows().values().stream()
                 .filter(change -> change.serviceName().equalsIgnoreCase(service))
+                .filter(change -> !change.node().isEmpty())
                 .forEach(change -> nodes.add(Keys.fold(change.node())));
         return nodes;
     }

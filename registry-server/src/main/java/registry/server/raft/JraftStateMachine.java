@@ -38,6 +38,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     private volatile AppliedEntry lastApplied = AppliedEntry.NONE;
     private volatile boolean soleVoter;
 
+    /** Why the previous leader's term ended, as seen by this server. */
+    private volatile String electionReason = "this server has known no leader since it started";
+
     /**
      * Creates the adapter.
      *
@@ -172,7 +175,7 @@ final class JraftStateMachine extends StateMachineAdapter {
         soleVoter = hasSingleVoter();
         stateMachine.onLeadershipAcquired(term);
         leadingTerm = term;
-        LOG.info("cluster leadership acquired: term={}", term);
+        LOG.info("cluster leadership acquired: term={} reason=\"{}\"", term, electionReason);
         listener.electionWon();
     }
 
@@ -193,8 +196,13 @@ final class JraftStateMachine extends StateMachineAdapter {
     public void onLeaderStop(Status status) {
         leadingTerm = 0;
         stateMachine.onLeadershipLost();
-        LOG.info("cluster leadership lost");
-        LOG.debug("leaving leader state: reason=\"{}\"", status.getErrorMsg());
+        electionReason =
+                switch (status.getRaftError()) {
+                    case ERAFTTIMEDOUT -> "a quorum did not respond to this leader in time";
+                    case ETRANSFERLEADERSHIP -> "this leader started a leadership transfer";
+                    default -> String.valueOf(status.getErrorMsg());
+                };
+        LOG.info("cluster leadership lost: reason=\"{}\"", electionReason);
     }
 
     @Override
@@ -207,11 +215,26 @@ final class JraftStateMachine extends StateMachineAdapter {
 
     @Override
     public void onStopFollowing(LeaderChangeContext context) {
+        electionReason = reasonForLosingLeader(context.getStatus());
         LOG.debug(
                 "stopped following leader: leader_raft_id={} term={} reason=\"{}\"",
                 context.getLeaderId().getIp(),
                 context.getTerm(),
                 context.getStatus().getErrorMsg());
+    }
+
+    /**
+     * Explains why a follower gave up its leader. JRaft uses one error code both for an election
+     * timeout and for a leadership transfer, so only the message distinguishes them.
+     */
+    private static String reasonForLosingLeader(Status status) {
+        String message = String.valueOf(status.getErrorMsg());
+        if (message.startsWith("Lost connection from leader")) {
+            return "the previous leader sent no heartbeat within the election timeout";
+        }
+        return status.getRaftError() == RaftError.ERAFTTIMEDOUT
+                ? "the previous leader transferred leadership"
+                : message;
     }
 
     @Override

@@ -7,7 +7,7 @@ import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.api.HealthSummary;
-import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Problem;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -52,25 +52,27 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
                 }
             }
         }
-        String problem = servers.clusterProblem().orElse(null);
-        if (problem != null) {
-            Finding finding =
-                    Finding.of(
-                            HealthSummary.State.DOWN,
-                            HealthSummary.Subject.SERVERS,
-                            "",
-                            problem,
-                            null);
+        String reason = servers.clusterProblem().orElse(null);
+        if (reason != null) {
+            Problem problem =
+                    Problem.of(
+                                    HealthSummary.Kind.NO_LEADER,
+                                    HealthSummary.State.DOWN,
+                                    "",
+                                    "This agent cannot reach a leader",
+                                    reason)
+                            .withId("servers");
             byte[] json =
                     Json.write(
                             new HealthSummary(
-                                    HealthSummary.State.DOWN,
-                                    problem,
+                                    problem.state(),
+                                    problem.title(),
                                     false,
                                     true,
                                     0,
                                     null,
-                                    List.of(finding)));
+                                    List.of(problem),
+                                    List.of()));
             return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
         }
         throw new ApiException(

@@ -12,9 +12,10 @@ import java.util.Set;
 import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Advice;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
-import registry.api.HealthSummary.Subject;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
@@ -39,9 +40,9 @@ public final class ClusterFindings {
      * @param statuses see {@link Consensus#statuses}
      * @param caller determines which nodes the messages may name
      */
-    static List<Finding> of(
+    static List<Problem> of(
             List<Peer> foreign, List<ServerStatus> statuses, Authorizer caller, Instant now) {
-        List<Finding> problems = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         List<Peer> servers = foreign.stream().filter(Peer::server).toList();
         Predicate<String> mayName = name -> caller.allows(Permission.read(Resource.NODE, name));
         if (!servers.isEmpty()) {
@@ -52,14 +53,27 @@ public final class ClusterFindings {
                                     status.equals(statuses.getFirst())
                                             || nodeIds.contains(status.server().nodeId()))
                             .toList();
-            String message =
-                    ("Two clusters share this gossip pool: the servers of the other cluster are "
-                                    + "%s.%s Decide which cluster to keep, and save a snapshot of both. "
-                                    + "Then run \"registry leave\" on each server of the cluster that "
-                                    + "you do not keep. Start such a server again with an empty data "
-                                    + "directory, or with a retry_join setting that keeps it separate")
+            String detail =
+                    "the servers of the other cluster are %s.%s"
                             .formatted(names(servers, caller), compare(visible, mayName, now));
-            problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
+            problems.add(
+                    Problem.of(
+                                    Kind.FOREIGN_SERVERS,
+                                    State.DOWN,
+                                    "",
+                                    "Two clusters share this gossip pool",
+                                    detail)
+                            .withAdvice(
+                                    List.of(
+                                            new Advice(
+                                                    "Decide which cluster to keep, and save a snapshot of both",
+                                                    ""),
+                                            new Advice(
+                                                    "Then run on each server of the cluster that you do not keep",
+                                                    "registry leave"),
+                                            new Advice(
+                                                    "Start such a server again with an empty data directory, or with a retry_join setting that keeps it separate",
+                                                    ""))));
         }
         for (ServerStatus status : statuses) {
             String name = status.server().name();
@@ -67,15 +81,30 @@ public final class ClusterFindings {
                     && status.clusterId().equals(statuses.getFirst().clusterId())
                     && mayName.test(name)) {
                 State state = statuses.getFirst().hasLeader() ? State.DEGRADED : State.DOWN;
-                problems.add(Finding.of(state, Subject.SERVERS, "", status.problem(), null));
+                problems.add(
+                        Problem.of(
+                                        Kind.SERVER_WAITING,
+                                        state,
+                                        "",
+                                        "Server " + name + " is waiting for an operator",
+                                        status.problem())
+                                .withId("server_waiting:" + name));
             }
         }
         List<Peer> clients = foreign.stream().filter(member -> !member.server()).toList();
         if (!clients.isEmpty()) {
-            String message =
-                    ("Some client agents belong to another cluster: %s. To move an agent to this cluster, set its retry_join to this cluster's servers, run \"registry leave\" on it and start it again")
-                            .formatted(names(clients, caller));
-            problems.add(Finding.of(State.DEGRADED, Subject.SERVERS, "", message, null));
+            problems.add(
+                    Problem.of(
+                                    Kind.FOREIGN_CLIENTS,
+                                    State.DEGRADED,
+                                    "",
+                                    "Some client agents belong to another cluster",
+                                    names(clients, caller))
+                            .withAdvice(
+                                    List.of(
+                                            new Advice(
+                                                    "To move an agent to this cluster, set its retry_join to this cluster's servers, make it leave, and start it again",
+                                                    "registry leave"))));
         }
         return problems;
     }

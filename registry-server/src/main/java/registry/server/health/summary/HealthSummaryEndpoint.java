@@ -12,29 +12,39 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
+import registry.api.ApiException;
 import registry.api.HealthSummary;
-import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Problem;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.common.util.LruMap;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 import registry.rpc.membership.MembershipView;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
 import registry.server.autopilot.AutopilotHealthMonitor;
+import registry.server.catalog.CatalogTable;
 import registry.server.health.summary.Servers.Absence;
 import registry.server.health.summary.Servers.Absent;
 import registry.server.leader.ClusterMembers;
 import registry.server.raft.Consensus;
+import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
+import registry.server.session.SessionRow;
+import registry.server.session.SessionTable;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 
@@ -42,8 +52,9 @@ import registry.server.state.StateStore;
  * Serves the health summary and logs its changes.
  *
  * <p>A background task runs once a second on every server and records when each voter went missing
- * from gossip. On the leader, it also records when each problem first appeared and logs changes of
- * the summary's message. While there is no leader, it logs the reason once a minute.
+ * from gossip. On the leader, it also records when each problem first appeared, passes its
+ * evaluation to the {@link StateRecorder}, and logs changes of the summary. While there is no
+ * leader, it logs the reason once a minute.
  */
 public final class HealthSummaryEndpoint implements AutoCloseable {
 
@@ -54,7 +65,11 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     public static final ServerRoute<HealthSummaryEndpoint> SUMMARY =
             ServerRoute.query("Health.Summary", HealthSummaryEndpoint::summary, "service");
 
-    public static final List<ServerRoute<HealthSummaryEndpoint>> ROUTES = List.of(SUMMARY);
+    public static final List<ServerRoute<HealthSummaryEndpoint>> ROUTES =
+            List.of(
+                    SUMMARY,
+                    ServerRoute.write(
+                            "PUT", "/v1/health/dismiss/", HealthSummaryEndpoint::dismiss));
 
     private static final Logger log = LoggerFactory.getLogger(HealthSummaryEndpoint.class);
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
@@ -78,7 +93,9 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private final MembershipView members;
     private final String selfId;
     private final AutopilotHealthMonitor autopilot;
-    private final Supplier<List<Finding>> otherProblems;
+    private final Supplier<List<Problem>> otherProblems;
+    private final StateRecorder recorder;
+    private final LongSupplier clusterTime;
     private final Clock clock;
     private final Loop loop;
 
@@ -120,6 +137,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      * @param selfId the node ID of this server
      * @param otherProblems supplies problems from other parts of the server, such as ACL
      *     replication
+     * @param clusterTime supplies the leader's current {@link State#time}
      */
     public HealthSummaryEndpoint(
             StateStore store,
@@ -127,8 +145,12 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             MembershipView members,
             String selfId,
             AutopilotHealthMonitor autopilot,
-            Supplier<List<Finding>> otherProblems,
+            Supplier<List<Problem>> otherProblems,
+            Proposer proposer,
+            LongSupplier clusterTime,
             Clock clock) {
+        this.recorder = new StateRecorder(proposer);
+        this.clusterTime = clusterTime;
         this.selfId = selfId;
         this.otherProblems = otherProblems;
         this.store = store;
@@ -164,7 +186,11 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 || last.index() < state.index()
                 || last.time().isBefore(now.minus(CACHE_TTL))) {
             // Compute the summary outside the lock, so that one client cannot block the others.
-            last = new Made(state.index(), now, evaluate(state, caller, service));
+            last =
+                    new Made(
+                            state.index(),
+                            now,
+                            summarize(evaluator(state, caller, service), caller));
             synchronized (cache) {
                 cache.put(cacheKey, last);
             }
@@ -172,17 +198,61 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         return last.summary();
     }
 
-    private HealthSummary evaluate(State state, Authorizer caller, String service) {
+    /** Serves {@code PUT /v1/health/dismiss/ID}. */
+    ApiResponse dismiss(State state, Authorizer caller, ServerRequest request) {
+        caller.require(Permission.write(Resource.OPERATOR, ""));
+        String id = request.name("problem ID");
+        if (!consensus.isReadyLeader()) {
+            throw ApiException.noLeader();
+        }
+        HealthEvaluator evaluator = evaluator(store.current(), Authorizer.ALLOW_ALL, "");
+        recorder.dismiss(
+                id, evaluator, summarize(evaluator, Authorizer.ALLOW_ALL).problems(), clock.now());
+        log.info("problem dismissed: id={}", id);
+        return ApiResponse.json(request, true);
+    }
+
+    private HealthEvaluator evaluator(State state, Authorizer caller, String service) {
         Instant now = clock.now();
-        List<MembershipView.Peer> all = members.all();
         Set<String> unreachableHosts =
-                all.stream()
+                members.all().stream()
                         .filter(member -> member.state() == MembershipView.State.FAILED)
                         .filter(member ->
                                 !member.metadata().containsKey(MembershipView.AGENT_STOPPED))
                         .map(MembershipView.Peer::name)
                         .collect(Collectors.toSet());
-        List<Finding> problems = new ArrayList<>(otherProblems.get());
+        // The entries that record dismissals belong to no node, so the caller needs node:read on
+        // "".
+        Predicate<String> mayReportAbsence =
+                name ->
+                        caller.allows(Permission.read(Resource.SERVICE, name))
+                                && caller.allows(Permission.read(Resource.NODE, ""))
+                                && CatalogTable.instancesOf(store.current(), name).isEmpty();
+        var observed =
+                new Observations(
+                        now,
+                        servers(),
+                        unreachableHosts,
+                        session -> lastRenewal(session, now),
+                        mayReportAbsence);
+        return new HealthEvaluator(state, observed, service);
+    }
+
+    /** Returns {@code now} unless this server has been the leader long enough to know better. */
+    private Instant lastRenewal(String session, Instant now) {
+        SessionRow row = store.current().get(SessionTable.SESSIONS, session);
+        return row == null
+                        || row.graceMillis() == 0
+                        || leaderSince == null
+                        || !consensus.isReadyLeader()
+                ? now
+                : now.minusMillis(clusterTime.getAsLong() - (row.deadline() - row.graceMillis()));
+    }
+
+    private HealthSummary summarize(HealthEvaluator evaluator, Authorizer caller) {
+        Instant now = clock.now();
+        List<MembershipView.Peer> all = members.all();
+        List<Problem> problems = new ArrayList<>(otherProblems.get());
         var cluster = new ClusterMembers(consensus);
         problems.addAll(
                 MemberFindings.of(
@@ -191,17 +261,16 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                         now));
         problems.addAll(
                 ClusterFindings.of(cluster.foreign(all), consensus.statuses(), caller, now));
-        HealthSummary summary =
-                new HealthEvaluator(state, servers(), unreachableHosts, now, service)
-                        .evaluate(problems);
+        HealthSummary summary = evaluator.evaluate(problems);
         Map<String, @Nullable Instant> times = firstSeen;
-        summary.problems().replaceAll(each -> each.withDefaultSince(times.get(key(each))));
+        summary.problems()
+                .replaceAll(
+                        each -> each.since() == null ? each.withSince(times.get(key(each))) : each);
         return summary;
     }
 
-    private static String key(Finding problem) {
-        String subject = problem.name().isEmpty() ? problem.message() : problem.name();
-        return problem.kind() + " " + subject + " " + problem.state();
+    private static String key(Problem problem) {
+        return problem.id() + " " + problem.state();
     }
 
     /**
@@ -212,8 +281,10 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      */
     private void updateFirstSeen(HealthSummary summary, @Nullable Instant now) {
         var times = new HashMap<String, @Nullable Instant>();
-        for (Finding each : summary.problems()) {
-            times.put(key(each), firstSeen.getOrDefault(key(each), now));
+        for (Problem each : summary.problems()) {
+            times.put(
+                    key(each),
+                    each.since() != null ? each.since() : firstSeen.getOrDefault(key(each), now));
         }
         firstSeen = times;
     }
@@ -274,34 +345,58 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         lastIndex = state.index();
         // Evaluate less often while the state is unchanged. New problems can then come only
         // from outside the state, for example from gossip or from the passage of time.
-        if (consensus.isReadyLeader() && (unchangedPolls < 2 || unchangedPolls % 10 == 0)) {
-            HealthSummary summary = evaluate(state, Authorizer.ALLOW_ALL, "");
+        if (consensus.isReadyLeader()
+                && (unchangedPolls < 2 || unchangedPolls % 5 == 0 || recorder.hasPending())) {
+            HealthEvaluator evaluator = evaluator(state, Authorizer.ALLOW_ALL, "");
+            HealthSummary summary = summarize(evaluator, Authorizer.ALLOW_ALL);
             updateFirstSeen(summary, leaderSince == null ? null : now);
             leaderSince = leaderSince == null ? now : leaderSince;
-            // To avoid logging transient problems, log a message only if two consecutive
-            // evaluations produce it.
-            if (summary.message().equals(previousMessage)
-                    && !summary.message().equals(loggedMessage)) {
-                loggedMessage = summary.message();
-                log.atLevel(
-                                summary.state() == HealthSummary.State.HEALTHY
-                                        ? Level.INFO
-                                        : Level.WARN)
-                        .log(
-                                "cluster health changed: state={} message=\"{}\"",
-                                summary.state().jsonValue(),
-                                loggedMessage);
+            logChange(summary);
+            try {
+                recorder.record(evaluator, now, clock.nanos());
+            } catch (ApiException e) {
+                log.warn("failed to record service states: error=\"{}\"", e.getMessage());
             }
-            previousMessage = summary.message();
         }
-        leaderSince = consensus.isReadyLeader() ? leaderSince : null;
+        if (!consensus.isReadyLeader()) {
+            leaderSince = null;
+            firstSeen = Map.of();
+            recorder.reset();
+        }
         if (!consensus.leaderId().isEmpty()) {
             lastNoLeaderLog = now.minus(NO_LEADER_LOG_INTERVAL).plus(NO_LEADER_LOG_DELAY);
         } else if (now.isAfter(lastNoLeaderLog.plus(NO_LEADER_LOG_INTERVAL))) {
             lastNoLeaderLog = now;
-            log.warn("no leader elected: message=\"{}\"", HealthMessages.servers(servers()));
+            Problem problem = ServerProblems.availability(servers());
+            String advice =
+                    problem.advice().stream()
+                            .map(step ->
+                                    ". "
+                                            + step.text()
+                                            + (step.command().isEmpty()
+                                                    ? ""
+                                                    : ": " + step.command()))
+                            .collect(Collectors.joining());
+            log.warn("no leader elected: message=\"{}{}\"", problem.describe(), advice);
         }
         return POLL_INTERVAL;
+    }
+
+    /** Logs a change only if two consecutive evaluations agree, to omit transient problems. */
+    private void logChange(HealthSummary summary) {
+        String message =
+                summary.problems().isEmpty()
+                        ? summary.message()
+                        : summary.problems().getFirst().describe();
+        if (message.equals(previousMessage) && !message.equals(loggedMessage)) {
+            loggedMessage = message;
+            log.atLevel(summary.problems().isEmpty() ? Level.INFO : Level.WARN)
+                    .log(
+                            "cluster health changed: state={} message=\"{}\"",
+                            summary.state().jsonValue(),
+                            message);
+        }
+        previousMessage = message;
     }
 
     private Map<String, Absent> findMissingVoters(Map<String, Absent> previouslyMissing) {
@@ -320,7 +415,10 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 String name = displayName(peer);
                 Absent previous = previouslyMissing.get(name);
                 boolean nameIsAlive = alive.containsValue(name);
-                Instant since = previous == null ? clock.now() : previous.since();
+                Instant since =
+                        previous == null
+                                ? clock.now().minus(HealthEvaluator.MIN_FAILURE_DETECTION_DELAY)
+                                : previous.since();
                 current.put(
                         name,
                         new Absent(nameIsAlive ? Absence.DATA_LOST : Absence.UNREACHABLE, since));

@@ -45,6 +45,8 @@ public final class HealthSummaryFeature implements Feature {
                                                     ? List.of()
                                                     : replicator.findings();
                                         },
+                                        server.internalProposer(),
+                                        server.clusterTime(),
                                         server.clock()));
     }
 }

@@ -3,16 +3,20 @@ package registry.server.health.summary;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Advice;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
-import registry.api.HealthSummary.Subject;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
@@ -30,6 +34,10 @@ final class MemberFindings {
      */
     private static final Duration MAX_EXPIRY_NOTICE = Duration.ofDays(30);
 
+    private static final DateTimeFormatter EXPIRY_FORMAT =
+            DateTimeFormatter.ofPattern("'on' uuuu-MM-dd 'at' HH:mm 'UTC'", Locale.ROOT)
+                    .withZone(ZoneOffset.UTC);
+
     private MemberFindings() {}
 
     private record Expiry(String node, Instant warnAt, Instant expiresAt) {}
@@ -38,19 +46,19 @@ final class MemberFindings {
      * Returns the problems that members report through gossip. Omits the problems of nodes and
      * services that the caller may not read.
      */
-    static List<Finding> of(List<Peer> members, Authorizer caller, Instant now) {
+    static List<Problem> of(List<Peer> members, Authorizer caller, Instant now) {
         List<Peer> alive =
                 members.stream()
                         .filter(each -> each.state() == MembershipView.State.ALIVE)
                         .toList();
-        List<Finding> problems = new ArrayList<>(certificates(alive, caller, now));
+        List<Problem> problems = new ArrayList<>(certificates(alive, caller, now));
         problems.addAll(failedRegistrations(alive, caller));
         problems.addAll(warnings(members, caller));
         return problems;
     }
 
-    private static List<Finding> certificates(List<Peer> alive, Authorizer caller, Instant now) {
-        List<Finding> problems = new ArrayList<>();
+    private static List<Problem> certificates(List<Peer> alive, Authorizer caller, Instant now) {
+        List<Problem> problems = new ArrayList<>();
         for (String key : List.of(MembershipView.CERTIFICATE, MembershipView.CA_CERTIFICATE)) {
             alive.stream()
                     .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
@@ -71,12 +79,34 @@ final class MemberFindings {
         return problems;
     }
 
-    private static Finding certificates(boolean isCa, boolean valid, List<Expiry> expiring) {
+    private static Problem certificates(boolean isCa, boolean valid, List<Expiry> expiring) {
         Expiry first = expiring.getFirst();
         List<String> nodes = expiring.stream().map(Expiry::node).toList();
-        String message = HealthMessages.certificates(isCa, nodes, valid ? first.expiresAt() : null);
-        Instant since = valid ? first.warnAt() : first.expiresAt();
-        return Finding.of(State.DEGRADED, Subject.SERVERS, "", message, since);
+        String title =
+                "%s certificates on %s %s"
+                        .formatted(
+                                isCa ? "CA" : "TLS",
+                                HealthMessages.joinNames(nodes),
+                                valid
+                                        ? "expire " + EXPIRY_FORMAT.format(first.expiresAt())
+                                        : "have expired");
+        List<Advice> advice =
+                isCa
+                        ? List.of(
+                                new Advice(
+                                        "Add a new CA certificate to ca_file or ca_path, and reload every agent",
+                                        "registry reload"),
+                                new Advice(
+                                        "Then replace the agent certificates with ones signed by the new CA, and reload again",
+                                        ""))
+                        : List.of(
+                                new Advice(
+                                        "Replace the certificate files, and reload the agent on each node",
+                                        "registry reload"));
+        return Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, "")
+                .withId("certificate_expiry:" + (isCa ? "ca" : "agent") + (valid ? "" : ":expired"))
+                .withAdvice(advice)
+                .withSince(valid ? first.warnAt() : first.expiresAt());
     }
 
     /**
@@ -99,8 +129,8 @@ final class MemberFindings {
         }
     }
 
-    private static List<Finding> failedRegistrations(List<Peer> alive, Authorizer caller) {
-        List<Finding> problems = new ArrayList<>();
+    private static List<Problem> failedRegistrations(List<Peer> alive, Authorizer caller) {
+        List<Problem> problems = new ArrayList<>();
         Map<List<String>, List<String>> nodesByFailure = new LinkedHashMap<>();
         for (Peer member : alive) {
             member.metadata()
@@ -121,9 +151,23 @@ final class MemberFindings {
                     });
         }
         nodesByFailure.forEach((failure, nodes) -> {
-            String message =
-                    HealthMessages.registrationFailed(failure.getFirst(), nodes, failure.getLast());
-            problems.add(Finding.of(State.DEGRADED, Subject.SERVICE, "", message, null));
+            String service = failure.getFirst();
+            String subject =
+                    service.isEmpty()
+                            ? nodes.size() == 1 ? "node" : "nodes"
+                            : "service " + service + " on";
+            String title =
+                    "Failed to register %s %s".formatted(subject, HealthMessages.joinNames(nodes));
+            problems.add(
+                    Problem.of(
+                                    Kind.REGISTRATION_FAILED,
+                                    State.DEGRADED,
+                                    "",
+                                    title,
+                                    failure.getLast())
+                            .withId(
+                                    "registration_failed:%s:%08x"
+                                            .formatted(service, failure.getLast().hashCode())));
         });
         return problems;
     }
@@ -132,7 +176,7 @@ final class MemberFindings {
      * Returns the warnings of live and failed members. Failed members are included because their
      * last warning may explain the failure.
      */
-    private static List<Finding> warnings(List<Peer> members, Authorizer caller) {
+    private static List<Problem> warnings(List<Peer> members, Authorizer caller) {
         return members.stream()
                 .filter(each ->
                         each.state() == MembershipView.State.ALIVE
@@ -141,14 +185,20 @@ final class MemberFindings {
                 .flatMap(each ->
                         each.metadata().entrySet().stream()
                                 .filter(entry -> entry.getKey().startsWith(MembershipView.WARNING))
-                                .map(entry -> each.name() + ": " + entry.getValue())
-                                .map(message ->
-                                        Finding.of(
-                                                State.DEGRADED,
-                                                Subject.NODE,
-                                                each.name(),
-                                                message,
-                                                null)))
+                                .map(entry ->
+                                        Problem.of(
+                                                        Kind.AGENT_WARNING,
+                                                        State.DEGRADED,
+                                                        each.name(),
+                                                        "The agent on "
+                                                                + each.name()
+                                                                + " reports a warning",
+                                                        entry.getValue())
+                                                .withId(
+                                                        "agent_"
+                                                                + entry.getKey()
+                                                                + ":"
+                                                                + each.name())))
                 .toList();
     }
 }

@@ -6,17 +6,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HealthSummary;
-import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.ServiceState;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
@@ -52,11 +53,11 @@ class HealthEvaluatorTest {
                     web@a=flapping web@b=passing | flapping | web is flapping
                     web@a=flapping-down web@b=passing | flapping | web is flapping
                     web@a=flapping-down web@b=critical | down | web is down
-                    web@a=passing a=flapping | flapping | Node a is intermittently unreachable: web has fewer healthy instances at times
+                    web@a=passing a=flapping | flapping | Node a is intermittently unreachable
                     web@a=critical db@a=critical api@b=critical api@c=passing | down | db and web are down
                     a1@n=critical a2@n=critical a3@n=critical a4@n=critical a5@n=critical a6@n=critical | down | a1, a2, a3, a4 and 2 more are down
                     web@a=passing web@b=passing db@a=passing a=critical | down | db is down
-                    web@a=passing web@b=passing a=critical | degraded | Node a is unreachable: web has fewer healthy instances
+                    web@a=passing web@b=passing a=critical | degraded | Node a is unreachable
                     web@a=passing a=maintenance | down | web is down
                     web@b=passing a=critical | degraded | Node a is unreachable
                     consul@a=critical web@b=passing | healthy | Cluster is healthy
@@ -76,12 +77,15 @@ class HealthEvaluatorTest {
         registerCheck("a", "web", "critical", "2026-01-02T11:00:00Z");
         registerCheck("a", "", "critical", "2026-01-02T12:00:00Z");
 
-        HealthSummary.Finding web = serviceProblem();
+        ServiceState web = webState();
 
         assertThat(web.state().jsonValue()).isEqualTo(state);
         assertThat(web.since()).isEqualTo("2026-01-02T11:00:00Z");
         assertThat(web.causes().getFirst().checkId()).isEqualTo("check:web");
-        assertThat(web.causes().getFirst().remediation()).endsWith("registry force-leave a");
+        assertThat(summary().problems())
+                .flatMap(Problem::advice)
+                .map(HealthSummary.Advice::command)
+                .containsOnlyOnce("registry force-leave a");
     }
 
     @Test
@@ -89,8 +93,8 @@ class HealthEvaluatorTest {
         registerCheck("a", "web", "warning", "2026-01-02T11:00:00Z");
         registerCheck("a", "", "critical", "2026-01-02T12:00:00Z");
 
-        assertThat(serviceProblem().since()).isEqualTo("2026-01-02T12:00:00Z");
-        assertThat(serviceProblem().causes().getFirst().checkId()).isEqualTo("serfHealth");
+        assertThat(webState().since()).isEqualTo("2026-01-02T12:00:00Z");
+        assertThat(webState().causes().getFirst().checkId()).isEqualTo("serfHealth");
     }
 
     /**
@@ -115,7 +119,7 @@ class HealthEvaluatorTest {
                     "a", service, checkAndStatus[1], "2026-01-02T%d:00:00Z".formatted(hour++));
         }
 
-        assertThat(serviceProblem().since()).isEqualTo("2026-01-02T%d:00:00Z".formatted(startHour));
+        assertThat(webState().since()).isEqualTo("2026-01-02T%d:00:00Z".formatted(startHour));
     }
 
     @Test
@@ -125,7 +129,7 @@ class HealthEvaluatorTest {
 
         test.deregister("{\"Node\": \"a\", \"CheckID\": \"check:web\"}");
 
-        assertThat(serviceProblem().since()).isEqualTo("2020-01-02T10:00:00Z");
+        assertThat(webState().since()).isEqualTo("2020-01-02T10:00:00Z");
     }
 
     @Test
@@ -141,7 +145,7 @@ class HealthEvaluatorTest {
         registerCheck("a", "", "critical", "2026-01-02T11:00:00Z");
         registerCheck("a", "web", "passing", "2026-01-02T12:00:00Z");
 
-        assertThat(serviceProblem().since()).isEqualTo("2026-01-02T11:00:00Z");
+        assertThat(webState().since()).isEqualTo("2026-01-02T11:00:00Z");
     }
 
     @Test
@@ -152,7 +156,7 @@ class HealthEvaluatorTest {
         assertThat(summary().totals())
                 .usingRecursiveComparison()
                 .comparingOnlyFields("instances", "passingInstances", "nodes")
-                .isEqualTo(new HealthSummary.Totals(3, 2, nodes, 0, 0, 0));
+                .isEqualTo(new HealthSummary.Totals(3, 2, nodes, 0, 0, 0, 0));
     }
 
     @ParameterizedTest
@@ -164,12 +168,11 @@ class HealthEvaluatorTest {
         }
         var servers = new Servers(true, voters, unavailable, new TreeSet<>());
 
-        HealthSummary summary =
-                new HealthEvaluator(State.empty(), servers, Set.of(), Instant.now(), "")
-                        .evaluate(List.of());
+        HealthSummary summary = summaryOf(servers);
 
         assertThat(summary.totals())
-                .isEqualTo(new HealthSummary.Totals(0, 0, 0, voters, voters - failed, tolerance));
+                .isEqualTo(
+                        new HealthSummary.Totals(0, 0, 0, voters, voters - failed, tolerance, 0));
     }
 
     /**
@@ -187,8 +190,8 @@ class HealthEvaluatorTest {
                         .formatted(node, instance, checkId, service, status, since));
     }
 
-    private HealthSummary.Finding serviceProblem() {
-        return summary().problems().stream()
+    private ServiceState webState() {
+        return summary().serviceStates().stream()
                 .filter(problem -> problem.name().equals("web"))
                 .findFirst()
                 .orElseThrow();
@@ -250,11 +253,20 @@ class HealthEvaluatorTest {
                 HealthSummary.class);
     }
 
+    private static HealthSummary summaryOf(Servers servers) {
+        Instant now = Instant.now();
+        var observed = new Observations(now, servers, Set.of(), _ -> now, _ -> true);
+        return new HealthEvaluator(State.empty(), observed, "").evaluate(List.of());
+    }
+
     private static List<String> messages(HealthSummary summary) {
-        return summary.problems().stream()
-                .filter(problem -> !problem.suppressed())
-                .map(Finding::message)
-                .toList();
+        return summary.problems().stream().map(Problem::describe).toList();
+    }
+
+    private static String advice(Problem problem) {
+        return problem.advice().stream()
+                .map(step -> step.text() + (step.command().isEmpty() ? "" : ": " + step.command()))
+                .collect(Collectors.joining(". "));
     }
 
     @Test
@@ -264,7 +276,6 @@ class HealthEvaluatorTest {
         register("docs@b=passing docs@c=passing docs@d=passing docs@e=warning");
         assertThat(messages(summary()))
                 .containsExactly(
-                        "search is down: 0 of 1 instance passing",
                         "Node a is unreachable: search is down; api and shop have fewer healthy instances",
                         "shop is degraded: 1 of 3 instances passing",
                         "docs is degraded: 3 of 4 instances passing, 1 warning",
@@ -297,20 +308,19 @@ class HealthEvaluatorTest {
                 {"Node": "a", "Address": "x", "Checks": [{"CheckID": "%s", "Status": "critical", "Interval": "10s"}]}
                 """
                         .formatted(check));
-        assertThat(summary().problems().getFirst().causes().getFirst().remediation())
-                .isEqualTo(remediation);
+        assertThat(advice(summary().problems().getFirst())).isEqualTo(remediation);
     }
 
     @Test
     void listsCausesAndIncludesRequestedHealthyService() {
         register("web@a=flapping web@b=maintenance web@c=passing db@c=passing");
-        Finding web = summary().problems().getFirst();
+        Problem web = summary().problems().getFirst();
         assertThat(web.causes())
                 .extracting(cause -> cause.checkId() + " " + cause.output() + " " + cause.changes())
                 .containsExactlyInAnyOrder(
                         "check:web no 4 5", "_service_maintenance:web new disk 0");
-        assertThat(summary("service=DB").problems())
-                .extracting(Finding::message)
+        assertThat(summary("service=DB").serviceStates())
+                .extracting(each -> each.title() + ": " + each.detail())
                 .contains(
                         "db is healthy: 1 of 1 instance passing",
                         "web is flapping: 1 of 3 instances passing, 1 in maintenance, 1 flapping");
@@ -320,43 +330,42 @@ class HealthEvaluatorTest {
     void reportsProblemsFromHaproxyStatusReport() {
         register("web@a=passing");
         String row = "{\"service\":\"web\",\"up\":%d,\"stale\":false,\"differences\":[%s]}";
-        assertThat(headlineAfterReport("", row.formatted(1, ""))).isEqualTo("Cluster is healthy");
-        assertThat(headlineAfterReport("\"problem\":\"HAProxy does not answer\",", ""))
+        assertThat(problemAfterReport("", row.formatted(1, ""))).isEqualTo("Cluster is healthy");
+        assertThat(problemAfterReport("\"problem\":\"HAProxy does not answer\",", ""))
                 .isEqualTo("HAProxy on lb has a problem: HAProxy does not answer");
         assertThat(summary().problems().getFirst().services()).isEmpty();
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
-        headlineAfterReport("\"serving\":true,\"problem\":\"can't load the configuration\",", "");
+        problemAfterReport("\"serving\":true,\"problem\":\"can't load the configuration\",", "");
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
-        assertThat(headlineAfterReport("", row.formatted(0, "{}")))
-                .isEqualTo("HAProxy on lb has no available instance of web");
+        assertThat(problemAfterReport("", row.formatted(0, "{}")))
+                .isEqualTo("web is down: HAProxy on lb has no available instance");
         assertThat(summary().problems().getFirst().services()).containsExactly("web");
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
         String down = "{\"server\":\"a/web\",\"state\":\"down\",\"reason\":\"can't connect\"}";
-        assertThat(headlineAfterReport("", row.formatted(0, down)))
+        assertThat(problemAfterReport("", row.formatted(0, down)))
                 .isEqualTo(
-                        "HAProxy on lb has no available instance of web (a/web is down: can't connect)");
-        assertThat(headlineAfterReport("", row.replace("web", "wbe").formatted(0, "")))
+                        "web is down: HAProxy on lb has no available instance (a/web is down: can't connect)");
+        assertThat(problemAfterReport("", row.replace("web", "wbe").formatted(0, "")))
                 .isEqualTo(
-                        "HAProxy on lb has no available instance of wbe (the service is not registered)");
-        assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
-        assertThat(headlineAfterReport("", row.formatted(1, "{}")))
+                        "wbe is down: no instances are registered, but HAProxy on lb routes to it");
+        assertThat(problemAfterReport("", row.formatted(1, "{}")))
                 .isEqualTo("HAProxy on lb has backends that differ from the catalog: web");
         assertThat(summary().problems().getFirst().services()).containsExactly("web");
         String failing =
                 "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failingServers\":[%s]}";
-        assertThat(headlineAfterReport("", failing.formatted(40, ""))).isEqualTo("web is degraded");
-        assertThat(headlineAfterReport("", failing.formatted(100, "\"a/web\"")))
-                .isEqualTo("web is down");
+        assertThat(problemAfterReport("", failing.formatted(40, ""))).startsWith("web is degraded");
+        assertThat(problemAfterReport("", failing.formatted(100, "\"a/web\"")))
+                .startsWith("web is down");
         assertThat(messages(summary()))
                 .containsExactly(
                         "web is down: all requests through HAProxy on lb are failing (affected servers: a/web)");
         String expiring = "\"expiringCertificates\":{\"/shop.pem\":\"%s-01-01T00:00:00Z\"},";
-        assertThat(headlineAfterReport(expiring.formatted(2026), ""))
+        assertThat(problemAfterReport(expiring.formatted(2026), ""))
                 .isEqualTo("HAProxy on lb has an expired certificate: /shop.pem");
-        assertThat(headlineAfterReport(expiring.formatted(2999), ""))
+        assertThat(problemAfterReport(expiring.formatted(2999), ""))
                 .isEqualTo("HAProxy on lb has a certificate that expires soon: /shop.pem");
         assertThat(
-                        headlineAfterReport(
+                        problemAfterReport(
                                 "\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
                 .startsWith("HAProxy on lb is out of sync: ");
     }
@@ -368,22 +377,22 @@ class HealthEvaluatorTest {
                 """
                 {"service":"web","datacenter":%s,"backup":%s,"up":0,"stale":%s,"failedPercent":%d}\
                 """;
-        assertThat(headlineAfterReport("", row.formatted(null, "\"dc2\"", true, 0)))
-                .isEqualTo("web is degraded");
+        assertThat(problemAfterReport("", row.formatted(null, "\"dc2\"", true, 0)))
+                .startsWith("web is degraded");
         assertThat(messages(summary()))
                 .containsExactly(
                         "web is degraded: 0 of 1 instance passing; HAProxy has failed over to dc2");
-        assertThat(headlineAfterReport("", row.formatted(null, "\"dc2\"", true, 100)))
-                .isEqualTo("web is down");
-        assertThat(headlineAfterReport("", row.formatted(null, null, true, 0)))
-                .isEqualTo("web is down");
+        assertThat(problemAfterReport("", row.formatted(null, "\"dc2\"", true, 100)))
+                .startsWith("web is down");
+        assertThat(problemAfterReport("", row.formatted(null, null, true, 0)))
+                .startsWith("web is down");
         register("web@a=passing");
-        assertThat(headlineAfterReport("", row.formatted("\"dc2\"", null, false, 0)))
-                .isEqualTo("HAProxy on lb has no available instance of web in dc2");
+        assertThat(problemAfterReport("", row.formatted("\"dc2\"", null, false, 0)))
+                .isEqualTo("HAProxy on lb has backends without an available instance: web in dc2");
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
     }
 
-    private String headlineAfterReport(String problem, String services) {
+    private String problemAfterReport(String problem, String services) {
         String report = "{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services);
         if (session.isEmpty()) {
             session =
@@ -398,64 +407,8 @@ class HealthEvaluatorTest {
                         0,
                         0,
                         session));
-        return summary().message();
-    }
-
-    /**
-     * HAProxy keeps serving when registry-haproxy stops. After the reports have stopped, the
-     * summary therefore shows HAProxy as down in only two cases: the host is unreachable, or the
-     * last report said that HAProxy was not serving.
-     */
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
-                    passing  | 60 |        | 80000 |                     | degraded | may be out of date
-                    passing  | 60 |        | 90000 |                     | healthy   |
-                    passing  | 20 |        | 60    |                     | healthy   |
-                    passing  | 60 |        | 60    | "problem":"frozen","problemSince":"2026-01-01T00:00:00Z", | down     | has a problem: frozen
-                    critical | 60 | silent | 60    |                     | down     | is unreachable
-                    critical | 60 | ended  | 60    |                     | degraded | may be out of date
-                             |    |        | 60    |                     | healthy   |
-                             |    |        | 120   |                     | degraded | may be out of date
-                    """)
-    void evaluatesHaproxyThatStoppedReporting(
-            String agent,
-            Integer agentSince,
-            String member,
-            int reportAgeSeconds,
-            String problem,
-            String state,
-            String text) {
-        if (agent != null) {
-            test.registerAsAgent(
-                    """
-                    {"Node": "lb", "Address": "x", "Checks": [{"CheckID": "serfHealth", "Name": "serfHealth", "Status": "%s", "Since": "%s"}]}
-                    """
-                            .formatted(agent, Instant.now().minusSeconds(agentSince)));
-        }
-        String report =
-                "{\"node\":\"lb\",%s\"reportedAt\":\"%s\"}"
-                        .formatted(
-                                problem == null ? "" : problem,
-                                Instant.now().minusSeconds(reportAgeSeconds));
-        if (member != null) {
-            Map<String, String> metadata = member.equals("ended") ? Map.of("ended", "1") : Map.of();
-            test.members.put("lb", "10.0.0.9", 0, MembershipView.State.FAILED, "id-9", metadata);
-        }
-        test.put("registry-haproxy/lb/x", report);
-        List<Finding> found =
-                summary().problems().stream()
-                        .filter(each -> each.kind() == HealthSummary.Subject.HAPROXY)
-                        .toList();
-        if (text == null) {
-            assertThat(found).isEmpty();
-        } else {
-            assertThat(found.getFirst().state().jsonValue()).isEqualTo(state);
-            assertThat(found.getFirst().message()).startsWith("HAProxy on lb " + text);
-            assertThat(found.getFirst().since()).isNotNull();
-        }
+        HealthSummary summary = summary();
+        return summary.problems().isEmpty() ? summary.message() : messages(summary).getFirst();
     }
 
     @Test
@@ -478,7 +431,7 @@ class HealthEvaluatorTest {
                     false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs: journalctl -u registry
                     false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to the server port
                     true  | 3 | s3=DISCONNECTED | Server s3 is not accepting connections from the leader: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Check that the server port (ports.server, default 8300) is open on s3
-                    false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Run "registry members" to check that at least bootstrap_expect servers have joined
+                    false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that at least bootstrap_expect servers have joined: registry members
                     """)
     void describesLeaderAndQuorum(boolean leader, int count, String unavailable, String text) {
         var absent = new TreeMap<String, Absent>();
@@ -494,10 +447,10 @@ class HealthEvaluatorTest {
             }
         }
         var servers = new Servers(leader, count, absent, disconnected);
-        HealthSummary summary =
-                new HealthEvaluator(State.empty(), servers, Set.of(), Instant.now(), "")
-                        .evaluate(List.of());
-        assertThat(summary.message()).isEqualTo(text);
+        HealthSummary summary = summaryOf(servers);
+        Problem problem = summary.problems().getFirst();
+        assertThat(problem.describe() + ". " + advice(problem)).isEqualTo(text);
+        assertThat(summary.message()).isEqualTo(problem.title());
         assertThat(summary.leader()).isEqualTo(leader);
     }
 }

@@ -10,11 +10,21 @@ import registry.rpc.membership.MembershipView.State;
 import registry.server.TestServer;
 import registry.server.autopilot.AutopilotHealthMonitor;
 import registry.server.autopilot.FakeConsensus;
+import registry.server.rpc.Proposer;
+import registry.server.state.Op;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
 /** Tests how the health summary determines which voters are available. */
 class HealthSummaryEndpointTest {
+    private static final Proposer NO_WRITES =
+            new Proposer() {
+                @Override
+                public <R> R propose(Op<R> op) {
+                    throw new AssertionError("unexpected command: " + op);
+                }
+            };
+
     private final FakeConsensus consensus = new FakeConsensus();
     private final TestServer.FakeMembers members = new TestServer.FakeMembers();
     private final StateStore store = new StateStore(new StateWatches(_ -> {}));
@@ -22,7 +32,9 @@ class HealthSummaryEndpointTest {
     private final AutopilotHealthMonitor autopilot =
             new AutopilotHealthMonitor(store, consensus, members, AutopilotConfig.DEFAULT, clock);
     private final HealthSummaryEndpoint endpoint =
-            new HealthSummaryEndpoint(store, consensus, members, "s1", autopilot, List::of, clock);
+            new HealthSummaryEndpoint(
+                    store, consensus, members, "s1", autopilot, List::of, NO_WRITES, () -> 0,
+                    clock);
 
     /** The test does not start the background thread, so the result cannot depend on its timing. */
     @Test

@@ -9,7 +9,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Problem;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
@@ -38,7 +38,7 @@ class MemberFindingsTest {
                 .singleElement()
                 .satisfies(problem -> {
                     assertThat(problem.since()).isEqualTo(due);
-                    assertThat(problem.message()).startsWith("CA certificates on n1 exp");
+                    assertThat(problem.title()).startsWith("CA certificates on n1 exp");
                 });
     }
 
@@ -56,10 +56,9 @@ class MemberFindingsTest {
         members.put("n4", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, "/"));
         members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of());
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
-                .containsExactly(
-                        "TLS certificates on n2 and n1 expire on 2026-12-30 at 12:00 UTC: replace the certificate files, then run \"registry reload\" on each node");
+                .containsExactly("TLS certificates on n2 and n1 expire on 2026-12-30 at 12:00 UTC");
         assertThat(problems(members, Instant.parse("2026-12-31T00:00:00Z")))
-                .extracting(problem -> problem.message().replaceFirst(": .*", ""), Finding::since)
+                .extracting(problem -> problem.title(), Problem::since)
                 .containsExactly(
                         tuple(
                                 "TLS certificates on n2 have expired",
@@ -99,14 +98,16 @@ class MemberFindingsTest {
         members.put("n2", "10.0.0.1", 0, State.FAILED, "", full);
         members.put("n3", "10.0.0.1", 0, State.LEFT, "", full);
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
-                .containsExactlyInAnyOrder("n1: the disk is full", "n2: the disk is full");
+                .containsExactlyInAnyOrder(
+                        "The agent on n1 reports a warning: the disk is full",
+                        "The agent on n2 reports a warning: the disk is full");
     }
 
     private static List<String> messagesAt(FakeMembers members, String now) {
-        return problems(members, Instant.parse(now)).stream().map(Finding::message).toList();
+        return problems(members, Instant.parse(now)).stream().map(Problem::describe).toList();
     }
 
-    private static List<Finding> problems(FakeMembers members, Instant now) {
+    private static List<Problem> problems(FakeMembers members, Instant now) {
         return MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, now);
     }
 }

@@ -1,0 +1,233 @@
+package registry.server.health.summary;
+
+import static registry.api.HealthSummary.State.DEGRADED;
+import static registry.api.HealthSummary.State.DOWN;
+import static registry.api.HealthSummary.State.FLAPPING;
+import static registry.api.HealthSummary.State.HEALTHY;
+import static registry.api.HealthSummary.State.MAINTENANCE;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthChange;
+import registry.api.HealthCheck;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Cause;
+import registry.api.HealthSummary.ServiceState;
+import registry.server.catalog.CatalogTable;
+import registry.server.catalog.HealthHistoryTable;
+import registry.server.catalog.Instance;
+import registry.server.state.State;
+
+/**
+ * Evaluates services and nodes by their checks alone. Each instance takes the condition of its
+ * worst check, including the checks of its node. A service is down if no instance is usable.
+ * Otherwise, it is flapping if an instance is flapping. It is in maintenance if maintenance is its
+ * only problem. Any other critical or warning check makes it degraded.
+ */
+final class CheckEvaluator {
+    /** A check that explains why some instances are not healthy. */
+    record Failure(HealthCheck check, Cause cause) {
+        boolean isOfNode() {
+            return check.serviceId().isEmpty();
+        }
+    }
+
+    /**
+     * The health of a service according to its checks.
+     *
+     * @param conditions the severity of each instance's worst check
+     * @param failures in the order of {@link ServiceState#causes}
+     */
+    record Result(
+            String name,
+            HealthSummary.State state,
+            List<CheckSeverity> conditions,
+            @Nullable Instant since,
+            List<Failure> failures) {}
+
+    private final State state;
+    private final HistoryIndex history;
+
+    /** Created on first use, because it is not needed while all services are healthy. */
+    private @Nullable FailureHistory failureHistory;
+
+    CheckEvaluator(State state, HistoryIndex history) {
+        this.state = state;
+        this.history = history;
+    }
+
+    boolean isUnreachable(String node) {
+        HealthCheck serfHealth = CatalogTable.check(state, node, HealthCheck.SERF_HEALTH);
+        return serfHealth != null && condition(serfHealth) == CheckSeverity.UNREACHABLE;
+    }
+
+    CheckSeverity condition(HealthCheck check) {
+        boolean critical = check.status().equals(HealthCheck.CRITICAL);
+        if (critical && check.checkId().equals(HealthCheck.SERF_HEALTH)) {
+            return CheckSeverity.UNREACHABLE;
+        } else if (critical && check.isMaintenance()) {
+            return CheckSeverity.MAINTENANCE;
+        } else if (!history.flappingChanges(check).isEmpty()) {
+            return critical ? CheckSeverity.FLAPPING_CRITICAL : CheckSeverity.FLAPPING;
+        } else if (critical) {
+            return CheckSeverity.CRITICAL;
+        }
+        return check.status().equals(HealthCheck.PASSING)
+                ? CheckSeverity.NONE
+                : CheckSeverity.WARNING;
+    }
+
+    /**
+     * Returns the most severe check, or the first one if several are equally severe. Returns null
+     * if all checks are passing and none is flapping.
+     */
+    @Nullable HealthCheck worstCheck(Collection<HealthCheck> checks) {
+        return checks.stream()
+                .filter(check -> condition(check) != CheckSeverity.NONE)
+                .max(Comparator.comparing(this::condition))
+                .orElse(null);
+    }
+
+    Result evaluate(Collection<Instance> instances) {
+        String name = instances.iterator().next().service().service();
+        Map<HealthCheck, List<String>> causes = new HashMap<>();
+        List<CheckSeverity> conditions = new ArrayList<>();
+        Map<Instance, List<HealthCheck>> checksByInstance = new IdentityHashMap<>();
+        for (Instance instance : instances) {
+            // A failing node check often explains the other failures. List node checks first, so
+            // that they are preferred over service checks of the same severity.
+            var checks = new ArrayList<>(CatalogTable.nodeChecks(state, instance.node()));
+            checks.addAll(CatalogTable.instanceChecks(state, instance));
+            checksByInstance.put(instance, checks);
+            HealthCheck worst = worstCheck(checks);
+            conditions.add(worst == null ? CheckSeverity.NONE : condition(worst));
+            if (worst != null) {
+                HealthCheck cause = originalCause(worst, checks);
+                causes.computeIfAbsent(cause, _ -> new ArrayList<>()).add(instance.service().id());
+            }
+        }
+        HealthSummary.State health = serviceState(conditions);
+        return new Result(
+                name, health, conditions, problemStart(health, checksByInstance), rank(causes));
+    }
+
+    /**
+     * Returns the check that explains why an instance is not healthy. This is normally its worst
+     * check. If a service check was already critical before the node became unreachable, that check
+     * is returned instead.
+     */
+    private HealthCheck originalCause(HealthCheck worst, List<HealthCheck> checks) {
+        Instant nodeFailure = worst.since();
+        if (condition(worst) != CheckSeverity.UNREACHABLE || nodeFailure == null) {
+            return worst;
+        }
+        return checks.stream()
+                .filter(check ->
+                        !check.serviceId().isEmpty() && condition(check) == CheckSeverity.CRITICAL)
+                .filter(check -> check.since() != null && check.since().isBefore(nodeFailure))
+                .findFirst()
+                .orElse(worst);
+    }
+
+    /**
+     * Returns when a service's problem started, or null if that is unknown. For a service that is
+     * down, this is when its last instance became unusable. For any other service, this is when its
+     * first instance became unhealthy. As long as an instance keeps failing, the failure or
+     * recovery of its individual checks does not change the result.
+     */
+    private @Nullable Instant problemStart(
+            HealthSummary.State health, Map<Instance, List<HealthCheck>> checksByInstance) {
+        Stream<Instant> failures =
+                checksByInstance.entrySet().stream()
+                        .flatMap(each ->
+                                firstFailure(each.getKey(), each.getValue(), health).stream());
+        return (health == DOWN
+                        ? failures.max(Instant::compareTo)
+                        : failures.min(Instant::compareTo))
+                .orElse(null);
+    }
+
+    private Optional<Instant> firstFailure(
+            Instance instance, List<HealthCheck> checks, HealthSummary.State health) {
+        CheckSeverity tolerated = health == DOWN ? CheckSeverity.FLAPPING : CheckSeverity.NONE;
+        Set<String> failingStatuses =
+                health == DOWN
+                        ? Set.of(HealthCheck.CRITICAL)
+                        : Set.of(HealthCheck.CRITICAL, HealthCheck.WARNING);
+        return checks.stream()
+                .filter(check -> condition(check).isWorseThan(tolerated))
+                .map(HealthCheck::since)
+                .filter(Objects::nonNull)
+                .min(Instant::compareTo)
+                .map(since -> failureHistory().firstFailure(instance, since, failingStatuses));
+    }
+
+    private FailureHistory failureHistory() {
+        if (failureHistory == null) {
+            failureHistory =
+                    new FailureHistory(state.table(HealthHistoryTable.CHANGES).rows().values());
+        }
+        return failureHistory;
+    }
+
+    private static HealthSummary.State serviceState(List<CheckSeverity> instances) {
+        if (Collections.min(instances).isWorseThan(CheckSeverity.FLAPPING)) {
+            return DOWN;
+        } else if (instances.stream().anyMatch(CheckSeverity::isFlapping)) {
+            return FLAPPING;
+        } else if (Collections.max(instances) == CheckSeverity.NONE) {
+            return HEALTHY;
+        }
+        return instances.stream()
+                        .allMatch(each ->
+                                each == CheckSeverity.NONE || each == CheckSeverity.MAINTENANCE)
+                ? MAINTENANCE
+                : DEGRADED;
+    }
+
+    private List<Failure> rank(Map<HealthCheck, List<String>> instances) {
+        return instances.entrySet().stream()
+                .sorted(
+                        Comparator.comparing((Map.Entry<HealthCheck, List<String>> each) ->
+                                        condition(each.getKey()).isWorseThan(CheckSeverity.WARNING))
+                                .thenComparing(each -> each.getValue().size())
+                                .thenComparing(each -> String.valueOf(each.getKey().since()))
+                                .reversed())
+                .map(each -> new Failure(each.getKey(), cause(each.getKey(), each.getValue())))
+                .toList();
+    }
+
+    Cause cause(HealthCheck check, List<String> instances) {
+        List<HealthChange> flaps = history.flappingChanges(check);
+        String output = check.isMaintenance() ? check.notes() : check.output();
+        if (!flaps.isEmpty() && check.status().equals(HealthCheck.PASSING)) {
+            output =
+                    flaps.stream()
+                            .filter(change -> !change.to().equals(HealthCheck.PASSING))
+                            .map(HealthChange::output)
+                            .findFirst()
+                            .orElse("");
+        }
+        return new Cause(
+                check.node(),
+                check.checkId(),
+                check.name(),
+                check.status(),
+                check.since(),
+                HealthChange.firstLine(output),
+                flaps.size(),
+                instances);
+    }
+}

@@ -1,0 +1,100 @@
+package registry.server.health.summary;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthChange;
+import registry.api.HealthCheck;
+import registry.server.catalog.HealthHistoryTable;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/** The entries of the health history that the summary needs, collected in one pass. */
+final class HistoryIndex {
+    /** A check with more status changes than this within {@link #FLAP_WINDOW} is flapping. */
+    private static final int MAX_STABLE_CHANGES = 4;
+
+    private static final Duration FLAP_WINDOW = Duration.ofMinutes(1);
+
+    private final Map<String, List<HealthChange>> flappingChanges = new HashMap<>();
+    private final List<HealthChange> elections = new ArrayList<>();
+
+    // The latest entry of each type, by the lowercase name of the service or node.
+    private final Map<String, HealthChange> states = new TreeMap<>();
+    private final Map<String, HealthChange> registrations = new HashMap<>();
+    private final Map<String, HealthChange> memberships = new HashMap<>();
+
+    HistoryIndex(State state, Instant now) {
+        Instant flapStart = now.minus(FLAP_WINDOW);
+        for (HealthChange change : state.table(HealthHistoryTable.CHANGES).rows().values()) {
+            switch (change.checkId()) {
+                case "" -> registrations.put(Keys.fold(change.serviceName()), change);
+                case HealthChange.SERVICE_STATE ->
+                        states.put(Keys.fold(change.serviceName()), change);
+                case HealthChange.LEADER_ELECTION -> elections.add(change);
+                default -> addCheckChange(change, flapStart);
+            }
+        }
+        flappingChanges.values().removeIf(each -> each.size() <= MAX_STABLE_CHANGES);
+    }
+
+    private void addCheckChange(HealthChange change, Instant flapStart) {
+        if (change.checkId().equals(HealthCheck.SERF_HEALTH)) {
+            memberships.put(Keys.fold(change.node()), change);
+        }
+        // Registrations and deregistrations are not counted, so that replacing a host or restoring
+        // a snapshot does not look like flapping.
+        if (change.time().isAfter(flapStart)
+                && !change.from().isEmpty()
+                && !change.to().isEmpty()) {
+            flappingChanges
+                    .computeIfAbsent(
+                            Keys.join(change.node(), change.checkId()), _ -> new ArrayList<>())
+                    .add(change);
+        }
+    }
+
+    /** Returns the recent changes of a flapping check, newest first, or else an empty list. */
+    List<HealthChange> flappingChanges(HealthCheck check) {
+        return flappingChanges.isEmpty()
+                ? List.of()
+                : flappingChanges
+                        .getOrDefault(Keys.join(check.node(), check.checkId()), List.of())
+                        .reversed();
+    }
+
+    /** Returns the leader elections, oldest first. */
+    List<HealthChange> elections() {
+        return elections;
+    }
+
+    /** Returns the latest recorded state of each service that has one. */
+    Collection<HealthChange> states() {
+        return states.values();
+    }
+
+    @Nullable HealthChange state(String service) {
+        return states.get(Keys.fold(service));
+    }
+
+    /** Returns the latest registration or deregistration of each service. */
+    Collection<HealthChange> registrations() {
+        return registrations.values();
+    }
+
+    @Nullable HealthChange registration(String service) {
+        return registrations.get(Keys.fold(service));
+    }
+
+    /** Returns the entry for the removal of an agent's node, or null if it has joined since. */
+    @Nullable HealthChange removalOf(String node) {
+        HealthChange latest = memberships.get(Keys.fold(node));
+        return latest != null && latest.to().isEmpty() ? latest : null;
+    }
+}

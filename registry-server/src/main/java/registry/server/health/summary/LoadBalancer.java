@@ -1,0 +1,169 @@
+package registry.server.health.summary;
+
+import static registry.api.HealthSummary.State.DEGRADED;
+import static registry.api.HealthSummary.State.DOWN;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Advice;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
+import registry.api.KvPair;
+
+/**
+ * An HAProxy instance: its last report, and what is known about it now.
+ *
+ * @param pair the KV entry that holds the report
+ * @param since when it entered this status, or null if unknown
+ */
+record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable Instant since) {
+    enum Status {
+        /** The report is current. */
+        REPORTING,
+        /** registry-haproxy or its agent has just been restarted, and a report is expected soon. */
+        RESUMING,
+        /** Reports have stopped. HAProxy may still be serving, with its last configuration. */
+        SILENT,
+        /** HAProxy has been stopped, or its host is gone. */
+        STOPPED
+    }
+
+    /** How long HAProxy may be out of sync with the catalog before a problem is reported. */
+    private static final Duration SYNC_GRACE_PERIOD = Duration.ofSeconds(10);
+
+    private static final List<Advice> CHECK_LOG =
+            List.of(new Advice("Check the log on that node", "journalctl -u registry-haproxy"));
+
+    String node() {
+        return report.node();
+    }
+
+    /** Returns whether HAProxy is known to be running and able to serve requests. */
+    boolean isServing() {
+        return status == Status.RESUMING || status == Status.REPORTING && report.wasServing();
+    }
+
+    /** Returns the problem of an HAProxy that is not {@linkplain #isServing serving}. */
+    Problem outage() {
+        if (status == Status.SILENT) {
+            return problem(
+                            Kind.HAPROXY_NOT_REPORTING,
+                            DEGRADED,
+                            "may be down or out of date",
+                            report.stopped()
+                                    ? "registry-haproxy was stopped"
+                                    : "registry-haproxy has stopped reporting")
+                    .withAdvice(CHECK_LOG)
+                    .withSince(since);
+        }
+        if (status == Status.STOPPED) {
+            String detail = report.wasServing() ? "" : Objects.toString(report.problem(), "");
+            return problem(Kind.HAPROXY_STOPPED, DOWN, "has stopped", detail)
+                    .withAdvice(
+                            List.of(
+                                    new Advice(
+                                            "To start it, run on " + node(),
+                                            "systemctl start haproxy registry-haproxy")))
+                    .withSince(since);
+        }
+        return reportedError(DOWN);
+    }
+
+    private Problem reportedError(HealthSummary.State state) {
+        return problem(Kind.HAPROXY_ERROR, state, "has a problem", String.valueOf(report.problem()))
+                .withAdvice(CHECK_LOG)
+                .withSince(report.problemSince());
+    }
+
+    /**
+     * Returns the most important problem in a current report, or empty if there is none.
+     *
+     * @param isExplained whether another problem already covers a local service
+     */
+    Optional<Problem> findProblem(Predicate<String> isExplained, Instant now) {
+        List<HaproxyBackend> unavailable = new ArrayList<>();
+        List<HaproxyBackend> differing = new ArrayList<>();
+        for (HaproxyBackend backend : report.services()) {
+            if (!backend.isLocal() && backend.isUnavailable()) {
+                unavailable.add(backend);
+            } else if ((backend.stale() || !backend.differences().isEmpty())
+                    && backend.backup().isEmpty()
+                    && !(backend.isLocal() && isExplained.test(backend.service()))) {
+                differing.add(backend);
+            }
+        }
+        Map<String, Instant> expired = new LinkedHashMap<>(report.expiringCertificates());
+        expired.values().removeIf(expiry -> !expiry.isBefore(now));
+        Instant reportedAt = report.reportedAt();
+        if (!expired.isEmpty()) {
+            return Optional.of(
+                    problem(
+                            Kind.HAPROXY_CERTIFICATE,
+                            DOWN,
+                            "has an expired certificate",
+                            HealthMessages.joinNames(expired.keySet())));
+        } else if (!unavailable.isEmpty()) {
+            boolean isDown =
+                    unavailable.stream()
+                            .anyMatch(each ->
+                                    each.failedPercent() >= HaproxyBackend.DOWN_FAILURE_PERCENT);
+            return Optional.of(
+                    backendProblem(
+                            Kind.HAPROXY_NO_INSTANCE,
+                            isDown ? DOWN : DEGRADED,
+                            "has backends without an available instance",
+                            unavailable));
+        } else if (report.problem() != null) {
+            return Optional.of(reportedError(DEGRADED));
+        } else if (!differing.isEmpty()) {
+            return Optional.of(
+                    backendProblem(
+                            Kind.HAPROXY_OUT_OF_SYNC,
+                            DEGRADED,
+                            "has backends that differ from the catalog",
+                            differing));
+        } else if (!report.expiringCertificates().isEmpty()) {
+            return Optional.of(
+                    problem(
+                            Kind.HAPROXY_CERTIFICATE,
+                            DEGRADED,
+                            "has a certificate that expires soon",
+                            HealthMessages.joinNames(report.expiringCertificates().keySet())));
+        } else if (!report.inSync()
+                && reportedAt != null
+                && reportedAt.isBefore(now.minus(SYNC_GRACE_PERIOD))) {
+            return Optional.of(
+                    problem(
+                                    Kind.HAPROXY_OUT_OF_SYNC,
+                                    DEGRADED,
+                                    "is out of sync",
+                                    "recent changes have not been applied")
+                            .withAdvice(CHECK_LOG)
+                            .withSince(reportedAt));
+        }
+        return Optional.empty();
+    }
+
+    private Problem backendProblem(
+            Kind kind, HealthSummary.State state, String predicate, List<HaproxyBackend> backends) {
+        List<String> details =
+                backends.stream()
+                        .map(each -> each.displayName() + HealthMessages.firstDifference(each))
+                        .toList();
+        return problem(kind, state, predicate, HealthMessages.joinNames(details))
+                .withServices(backends.stream().map(HaproxyBackend::service).distinct().toList());
+    }
+
+    private Problem problem(Kind kind, HealthSummary.State state, String predicate, String detail) {
+        return Problem.of(kind, state, node(), "HAProxy on " + node() + " " + predicate, detail);
+    }
+}

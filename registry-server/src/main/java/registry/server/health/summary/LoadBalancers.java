@@ -1,0 +1,159 @@
+package registry.server.health.summary;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthChange;
+import registry.api.HealthCheck;
+import registry.api.KvPair;
+import registry.server.catalog.CatalogTable;
+import registry.server.kv.KvTable;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/** The HAProxy instances that have published a report, and the services that they route to. */
+final class LoadBalancers {
+    /** The KV prefix under which registry-haproxy publishes its status reports. */
+    private static final String REPORT_PREFIX = "registry-haproxy/";
+
+    /** How long registry-haproxy has to resume reporting after it or its agent is restarted. */
+    private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(10);
+
+    /** The interval at which registry-haproxy renews the session that locks its report. */
+    private static final Duration RENEW_INTERVAL = Duration.ofSeconds(6);
+
+    /**
+     * The time without a renewal after which a report is no longer current. It allows for a restart
+     * of the agent. The session itself expires only after 20 seconds.
+     */
+    private static final Duration RENEW_TIMEOUT = Duration.ofSeconds(13);
+
+    /** A backend for a service of this datacenter. */
+    record Route(LoadBalancer balancer, HaproxyBackend backend) {
+        boolean isCurrent() {
+            return balancer.status() == LoadBalancer.Status.REPORTING && balancer.isServing();
+        }
+    }
+
+    private final List<LoadBalancer> all = new ArrayList<>();
+    private final List<KvPair> expired = new ArrayList<>();
+    private final Map<String, List<Route>> routes = new TreeMap<>();
+    private final State state;
+    private final HistoryIndex history;
+    private final Observations observed;
+
+    LoadBalancers(State state, HistoryIndex history, Observations observed) {
+        this.state = state;
+        this.history = history;
+        this.observed = observed;
+        for (KvPair pair : KvTable.list(state, REPORT_PREFIX)) {
+            HaproxyReport.of(pair).forEach(report -> add(pair, report));
+        }
+        for (LoadBalancer balancer : all) {
+            balancer.report().services().stream()
+                    .filter(HaproxyBackend::isLocal)
+                    .forEach(backend ->
+                            routes.computeIfAbsent(
+                                            Keys.fold(backend.service()), _ -> new ArrayList<>())
+                                    .add(new Route(balancer, backend)));
+        }
+    }
+
+    private void add(KvPair pair, HaproxyReport report) {
+        Instant now = observed.now();
+        Instant reportedAt = report.reportedAt();
+        if (pair.session() != null && !report.stopped()) {
+            Instant renewedAt = observed.lastRenewal().apply(pair.session());
+            all.add(
+                    renewedAt.isBefore(now.minus(RENEW_TIMEOUT))
+                            ? withoutReports(
+                                    pair, report, renewedAt.plus(RENEW_INTERVAL.dividedBy(2)))
+                            : new LoadBalancer(
+                                    pair,
+                                    report,
+                                    LoadBalancer.Status.REPORTING,
+                                    report.problemSince()));
+        } else if (reportedAt != null
+                && reportedAt.isBefore(now.minus(ServiceEvaluator.DISAPPEARANCE_TTL))) {
+            expired.add(pair);
+        } else if (reportedAt != null) {
+            all.add(withoutReports(pair, report, report.stopped() ? reportedAt : null));
+        }
+    }
+
+    /**
+     * Infers the status of an HAProxy whose reports have stopped. HAProxy outlives both
+     * registry-haproxy and the agent, so the loss of only one of them does not prove an outage.
+     *
+     * @param silentSince when the reports stopped, or null if unknown
+     */
+    private LoadBalancer withoutReports(
+            KvPair pair, HaproxyReport report, @Nullable Instant silentSince) {
+        HealthCheck serfHealth = CatalogTable.check(state, report.node(), HealthCheck.SERF_HEALTH);
+        HealthChange removal = history.removalOf(report.node());
+        boolean hasFailed = serfHealth != null && serfHealth.status().equals(HealthCheck.CRITICAL);
+        boolean isHostGone =
+                observed.unreachableHosts().contains(report.node())
+                        || removal != null && removal.from().equals(HealthCheck.CRITICAL);
+        Instant since =
+                ServiceEvaluator.earliest(
+                        silentSince,
+                        report.wasServing() ? null : report.problemSince(),
+                        removal == null ? null : removal.time(),
+                        serfHealth != null && hasFailed
+                                ? HealthEvaluator.unreachableSince(serfHealth)
+                                : null);
+        boolean isAgentGone = hasFailed || removal != null;
+        if (!report.wasServing() || isHostGone || report.stopped() && isAgentGone) {
+            return new LoadBalancer(pair, report, LoadBalancer.Status.STOPPED, since);
+        }
+        Instant restartedAt =
+                report.stopped() ? silentSince : serfHealth == null ? null : serfHealth.since();
+        boolean isResuming =
+                !isAgentGone
+                        && restartedAt != null
+                        && restartedAt.isAfter(observed.now().minus(RESTART_GRACE_PERIOD));
+        return new LoadBalancer(
+                pair,
+                report,
+                isResuming ? LoadBalancer.Status.RESUMING : LoadBalancer.Status.SILENT,
+                since);
+    }
+
+    List<LoadBalancer> all() {
+        return all;
+    }
+
+    /** Returns the reports that are too old to be a problem, and can be deleted. */
+    List<KvPair> expired() {
+        return expired;
+    }
+
+    /** Returns the lowercase names of the local services that have a backend. */
+    Set<String> routedServices() {
+        return routes.keySet();
+    }
+
+    List<Route> routesTo(String service) {
+        return routes.getOrDefault(Keys.fold(service), List.of());
+    }
+
+    /** Returns the backends of an HAProxy that no serving HAProxy has. */
+    List<HaproxyBackend> unservedBackends(LoadBalancer balancer) {
+        Set<String> served =
+                all.stream()
+                        .filter(LoadBalancer::isServing)
+                        .flatMap(each -> each.report().services().stream())
+                        .map(backend -> Keys.fold(backend.displayName()))
+                        .collect(Collectors.toSet());
+        return balancer.report().services().stream()
+                .filter(backend -> !served.contains(Keys.fold(backend.displayName())))
+                .toList();
+    }
+}

@@ -1,0 +1,22 @@
+package registry.server.health.summary;
+
+import java.time.Instant;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/**
+ * The inputs of the health summary that do not come from the caller's view of the state.
+ *
+ * @param unreachableHosts the names of the failed members whose entire host is unreachable. Members
+ *     whose agent has stopped on a running host are not included.
+ * @param lastRenewal returns when a session was last renewed, or {@code now} if that is unknown
+ * @param mayReportAbsence whether a service in which the caller sees no instances really has none,
+ *     and the caller may know that
+ */
+record Observations(
+        Instant now,
+        Servers servers,
+        Set<String> unreachableHosts,
+        Function<String, Instant> lastRenewal,
+        Predicate<String> mayReportAbsence) {}

@@ -1,0 +1,186 @@
+package registry.server.health.summary;
+
+import static registry.api.HealthSummary.State.HEALTHY;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.HealthChange;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.ServiceState;
+import registry.api.HealthSummary.Subject;
+import registry.api.KvPair;
+import registry.api.KvWrite;
+import registry.server.catalog.CatalogOp;
+import registry.server.catalog.CatalogOp.StateChange;
+import registry.server.catalog.HealthHistoryTable;
+import registry.server.kv.KvOp;
+import registry.server.rpc.Proposer;
+import registry.server.state.Keys;
+
+/**
+ * Writes the results of the leader's evaluations to the replicated state: the changes of each
+ * service's state, dismissals, and the deletion of expired HAProxy reports. It writes nothing while
+ * no state changes.
+ */
+final class StateRecorder {
+    /** Shorter states are not recorded. An example is a new instance before its first check. */
+    private static final Duration MIN_STATE_DURATION = Duration.ofSeconds(1);
+
+    private static final int MAX_CHANGES_PER_COMMAND = 200;
+
+    /** Longer names do not fit in a history entry together with the entry's other fields. */
+    private static final int MAX_NAME_LENGTH = HealthHistoryTable.MAX_NAMES_LENGTH - 64;
+
+    private final Proposer proposer;
+
+    private record Pending(StateChange change, long foundAtNanos) {}
+
+    /** The changes that have not lasted long enough to be recorded, by service. */
+    private Map<String, Pending> pending = Map.of();
+
+    StateRecorder(Proposer proposer) {
+        this.proposer = proposer;
+    }
+
+    /** Returns whether a change is waiting for a later evaluation to confirm it. */
+    boolean hasPending() {
+        return !pending.isEmpty();
+    }
+
+    /** Forgets the unconfirmed changes. Call this method when leadership is lost. */
+    void reset() {
+        pending = Map.of();
+    }
+
+    /** Records the changes that have lasted long enough. Only one thread may call this method. */
+    void record(HealthEvaluator evaluation, Instant now, long nowNanos) {
+        Map<String, Pending> found = new HashMap<>();
+        List<StateChange> confirmed = new ArrayList<>();
+        for (StateChange change : changes(evaluation, now)) {
+            Pending first = pending.get(change.service());
+            if (first == null || !first.change().state().equals(change.state())) {
+                first = new Pending(change, nowNanos);
+            }
+            if (nowNanos - first.foundAtNanos() >= MIN_STATE_DURATION.toNanos()) {
+                Instant time = Collections.min(List.of(first.change().time(), change.time()));
+                confirmed.add(
+                        new StateChange(change.service(), change.state(), time, change.reason()));
+            } else if (change.service().length() <= MAX_NAME_LENGTH) {
+                found.put(change.service(), first);
+            }
+        }
+        pending = found;
+        propose(confirmed);
+        evaluation.balancers().expired().forEach(this::delete);
+    }
+
+    private static List<StateChange> changes(HealthEvaluator evaluation, Instant now) {
+        List<StateChange> changes = new ArrayList<>();
+        for (ServiceEvaluator.Service service : evaluation.services().values()) {
+            ServiceState health = service.health();
+            HealthChange recorded = evaluation.history().state(health.name());
+            if (!health.state()
+                    .jsonValue()
+                    .equals(recorded == null ? HEALTHY.jsonValue() : recorded.to())) {
+                // A partial recovery starts now, although the remaining failures are older.
+                boolean isRecovery = recorded != null && isWorse(recorded.to(), health.state());
+                Instant since = health.since();
+                Instant time = isRecovery || since == null || since.isAfter(now) ? now : since;
+                changes.add(
+                        new StateChange(
+                                health.name(),
+                                health.state().jsonValue(),
+                                notBefore(recorded, time),
+                                HealthChange.firstLine(service.reason())));
+            }
+        }
+        for (HealthChange recorded : evaluation.history().states()) {
+            String name = recorded.serviceName();
+            if (isWorse(recorded.to(), HEALTHY)
+                    && !evaluation.services().containsKey(Keys.fold(name))) {
+                String reason =
+                        evaluation.hasExpired(name) ? ServiceEvaluator.EXPIRED : "deregistered";
+                changes.add(new StateChange(name, "", notBefore(recorded, now), reason));
+            }
+        }
+        return changes;
+    }
+
+    private static boolean isWorse(String recorded, HealthSummary.State other) {
+        return Stream.of(HealthSummary.State.values())
+                .anyMatch(each -> each.jsonValue().equals(recorded) && each.isWorseThan(other));
+    }
+
+    private static Instant notBefore(@Nullable HealthChange recorded, Instant time) {
+        return recorded != null && time.isBefore(recorded.time()) ? recorded.time() : time;
+    }
+
+    /**
+     * Ends a problem about something that has disappeared. May be called from any thread.
+     *
+     * @throws ApiException if there is no such problem, or it cannot be dismissed
+     */
+    void dismiss(String id, HealthEvaluator evaluation, List<Problem> problems, Instant now) {
+        Problem problem =
+                problems.stream()
+                        .filter(each -> each.id().equalsIgnoreCase(id))
+                        .findFirst()
+                        .orElseThrow(() ->
+                                ApiException.notFound(
+                                        "No current problem has the ID \"" + id + "\""));
+        if (!problem.dismissible()) {
+            throw ApiException.badRequest(
+                    "Problem \"%s\" cannot be dismissed: it ends when its cause is fixed. Only a service, node or HAProxy that has disappeared can be dismissed",
+                    id);
+        }
+        if (problem.subject() != Subject.HAPROXY) {
+            propose(
+                    problem.services().stream()
+                            .map(name -> evaluation.services().get(Keys.fold(name)))
+                            .filter(service -> service != null && service.health().instances() == 0)
+                            .map(service -> service.health().name())
+                            .map(name ->
+                                    new StateChange(
+                                            name,
+                                            "",
+                                            notBefore(evaluation.history().state(name), now),
+                                            ServiceEvaluator.DISMISSED))
+                            .toList());
+        }
+        if (problem.subject() != Subject.SERVICE) {
+            evaluation.balancers().all().stream()
+                    .filter(each -> each.node().equalsIgnoreCase(problem.name()))
+                    .filter(each -> each.status() != LoadBalancer.Status.REPORTING)
+                    .forEach(each -> delete(each.pair()));
+        }
+    }
+
+    private void propose(List<StateChange> changes) {
+        for (int start = 0; start < changes.size(); start += MAX_CHANGES_PER_COMMAND) {
+            int end = Math.min(changes.size(), start + MAX_CHANGES_PER_COMMAND);
+            proposer.propose(new CatalogOp.RecordServiceStates(changes.subList(start, end)));
+        }
+    }
+
+    /** Deletes a report, unless registry-haproxy has published a new one in the meantime. */
+    private void delete(KvPair report) {
+        proposer.propose(
+                new KvOp.Write(
+                        new KvWrite(
+                                KvWrite.Verb.DELETE_CAS,
+                                report.key(),
+                                null,
+                                0,
+                                report.modifyIndex(),
+                                null)));
+    }
+}

@@ -1,0 +1,339 @@
+package registry.server.health.summary;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Problem;
+import registry.api.KvWrite;
+import registry.api.Session;
+import registry.api.json.Json;
+import registry.common.task.Clock;
+import registry.server.TestServer;
+import registry.server.catalog.CatalogOp;
+import registry.server.fsm.Fsm;
+import registry.server.fsm.LogProposer;
+import registry.server.kv.KvTable;
+
+/** Tests how the summary and the history treat services, nodes and HAProxies that disappear. */
+class DisappearanceTest {
+    private static final long SECOND_NANOS = 1_000_000_000;
+    private static final Duration OVER_A_DAY = Duration.ofHours(25);
+
+    @AutoClose private final TestServer test = new TestServer();
+    private final LogProposer proposer =
+            new LogProposer(test.consensus, (Fsm) test.consensus.applier(), Clock.SYSTEM);
+    private final StateRecorder recorder = new StateRecorder(proposer);
+    private final Set<String> unreachableHosts = new HashSet<>();
+
+    /** How far the evaluation is ahead of the server's clock. */
+    private Duration elapsed = Duration.ZERO;
+
+    private Duration renewalAge = Duration.ZERO;
+
+    @Test
+    void serviceThatLeavesWithItsNodeIsDownUntilItReturns() {
+        register("a", "db", "passing");
+        register("a", "web", "passing");
+        register("b", "web", "passing");
+        removeNode("a");
+
+        assertThat(problems()).containsExactly("node_left down [db]");
+        record();
+        register("b", "db", "passing");
+        assertThat(problems()).isEmpty();
+        record();
+        assertThat(history("db")).containsExactly("healthy>down", "down>healthy");
+        assertThat(history("web")).isEmpty();
+    }
+
+    @Test
+    void serviceHasItsOwnProblemIfOnlyItsNodeReturns() {
+        register("a", "db", "passing");
+        removeNode("a");
+        setNode("a", "passing");
+
+        assertThat(problems()).containsExactly("no_instances down [db]");
+    }
+
+    @Test
+    void deregistrationIsAProblemOnlyIfHaproxyRoutesToTheService() {
+        register("a", "job", "critical");
+        register("a", "web", "passing");
+        publish("lb", "", true);
+        record();
+        deregister("a", "job");
+        deregister("a", "web");
+        record();
+
+        assertThat(problems()).containsExactly("no_instances down [web]");
+        assertThat(history("job")).containsExactly("healthy>down", "down>");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"node:a, dismiss", "service:web, dismiss", "node:a, expire", "service:web, expire"})
+    void endedProblemStaysEndedUntilServiceDisappearsAgain(String id, String ending) {
+        Runnable appearAndDisappear =
+                () -> {
+                    register("a", "web", "passing");
+                    if (id.equals("node:a")) {
+                        removeNode("a");
+                    } else {
+                        publish("lb", "", true);
+                        deregister("a", "web");
+                    }
+                };
+        appearAndDisappear.run();
+        record();
+        elapsed = Duration.ofHours(23);
+        assertThat(summary().problems()).map(Problem::id).containsExactly(id);
+
+        elapsed = ending.equals("expire") ? OVER_A_DAY : Duration.ZERO;
+        if (ending.equals("dismiss")) {
+            dismiss(id);
+        }
+        assertThat(problems()).isEmpty();
+        record();
+        record();
+        assertThat(problems()).isEmpty();
+        assertThat(history("web")).containsExactly("healthy>down", "down>");
+
+        elapsed = Duration.ZERO;
+        appearAndDisappear.run();
+        assertThat(summary().problems()).map(Problem::id).containsExactly(id);
+    }
+
+    @Test
+    void evaluationInProgressDoesNotUndoDismissal() {
+        register("a", "db", "passing");
+        removeNode("a");
+        HealthEvaluator before = evaluator();
+        recorder.record(before, now(), 0);
+        elapsed = Duration.ofSeconds(1);
+        dismiss("node:a");
+
+        recorder.record(before, now(), SECOND_NANOS);
+
+        assertThat(problems()).isEmpty();
+    }
+
+    @Test
+    void rejectsDismissalOfUnknownOrLiveProblem() {
+        register("a", "web", "critical");
+
+        assertThatThrownBy(() -> dismiss("service:web"))
+                .hasMessageContaining("cannot be dismissed");
+        assertThatThrownBy(() -> dismiss("service:db")).hasMessageContaining("No current problem");
+    }
+
+    /** Each row gives the fate of registry-haproxy and of its node, and the expected problem. */
+    @ParameterizedTest
+    @CsvSource({
+        "stopped-with-haproxy, alive, haproxy_stopped down",
+        "stopped, alive, haproxy_not_reporting degraded",
+        "killed, alive, haproxy_not_reporting degraded",
+        "not-renewing, alive, haproxy_not_reporting degraded",
+        "killed-after-haproxy, alive, haproxy_stopped down",
+        "stopped, left, node_left down",
+        "killed, left, node_left degraded",
+        "stopped, agent-failed, node_unreachable down",
+        "killed, agent-failed, node_unreachable degraded",
+        "killed, host-failed, node_unreachable down",
+        "killed, force-left, node_left down",
+    })
+    void reportsLossOfLastHaproxy(String controller, String node, String expected) {
+        register("a", "web", "passing");
+        String fields =
+                switch (controller) {
+                    case "stopped-with-haproxy" -> "\"stopped\":true,";
+                    case "stopped" -> "\"stopped\":true,\"serving\":true,";
+                    case "killed-after-haproxy" -> "\"problem\":\"no response\",";
+                    default -> "";
+                };
+        publish("lb", fields, controller.equals("not-renewing"));
+        renewalAge = Duration.ofSeconds(14);
+        if (!node.equals("alive") && !node.equals("left")) {
+            setNode("lb", "critical");
+        }
+        if (node.equals("host-failed")) {
+            unreachableHosts.add("lb");
+        } else if (node.endsWith("left")) {
+            removeNode("lb");
+        }
+        elapsed = Duration.ofSeconds(11);
+
+        assertThat(problems()).containsExactly(expected + " [web]");
+        record();
+        assertThat(history("web")).containsExactly("healthy>" + expected.split(" ")[1]);
+    }
+
+    @Test
+    void restartOfRegistryHaproxyIsNotAProblem() {
+        register("a", "web", "passing");
+        publish("lb", "\"stopped\":true,\"serving\":true,", false);
+
+        assertThat(problems()).isEmpty();
+    }
+
+    @Test
+    void stoppingOneOfTwoHaproxiesIsNotAProblem() {
+        register("a", "web", "passing");
+        publish("lb1", "\"stopped\":true,", false);
+        publish("lb2", "", true);
+
+        assertThat(problems()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"dismiss", "expire"})
+    void deletesReportOfStoppedHaproxyWhenProblemEnds(String ending) {
+        register("a", "web", "passing");
+        publish("lb", "\"stopped\":true,", false);
+        record();
+        if (ending.equals("dismiss")) {
+            dismiss("haproxy:lb");
+        } else {
+            elapsed = OVER_A_DAY;
+        }
+        record();
+
+        assertThat(problems()).isEmpty();
+        assertThat(KvTable.list(test.state(), "registry-haproxy/")).isEmpty();
+        assertThat(history("web")).containsExactly("healthy>down", "down>healthy");
+    }
+
+    @Test
+    void writesNothingWhileNoStateChanges() {
+        register("a", "web", "passing");
+        publish("lb", "", true);
+        long index = test.state().index();
+        record();
+        assertThat(test.state().index()).isEqualTo(index);
+
+        register("a", "web", "critical");
+        record();
+        index = test.state().index();
+        record();
+        assertThat(test.state().index()).isEqualTo(index);
+    }
+
+    @Test
+    void reportsFiveElectionsUntilTheyAreFiveMinutesOld() {
+        for (int term = 1; term <= 5; term++) {
+            assertThat(problems()).isEmpty();
+            proposer.propose(new CatalogOp.RecordElection("s1", term));
+        }
+        assertThat(problems()).containsExactly("repeated_elections degraded []");
+        elapsed = Duration.ofMinutes(5);
+        assertThat(problems()).isEmpty();
+    }
+
+    private Instant now() {
+        return Instant.now().plus(elapsed);
+    }
+
+    private HealthEvaluator evaluator() {
+        var servers = new Servers(true, 1, new TreeMap<>(), new TreeSet<>());
+        return new HealthEvaluator(
+                test.state(),
+                new Observations(
+                        now(), servers, unreachableHosts, _ -> now().minus(renewalAge), _ -> true),
+                "");
+    }
+
+    private HealthSummary summary() {
+        return evaluator().evaluate(List.of());
+    }
+
+    private List<String> problems() {
+        return summary().problems().stream()
+                .map(each ->
+                        each.kind().jsonValue()
+                                + " "
+                                + each.state().jsonValue()
+                                + " "
+                                + each.services())
+                .toList();
+    }
+
+    /** Runs the two evaluations that a change needs to be recorded. */
+    private void record() {
+        recorder.record(evaluator(), now(), 0);
+        recorder.record(evaluator(), now(), SECOND_NANOS);
+    }
+
+    private void dismiss(String id) {
+        recorder.dismiss(id, evaluator(), summary().problems(), now());
+    }
+
+    private List<String> history(String service) {
+        return Json.tree(
+                        test.get(
+                                        "GET /v1/health/history",
+                                        "",
+                                        "states=",
+                                        "check=_service_state",
+                                        "service=" + service)
+                                .body())
+                .valueStream()
+                .map(change -> change.path("From").asText() + ">" + change.path("To").asText())
+                .toList()
+                .reversed();
+    }
+
+    private void register(String node, String service, String status) {
+        setNode(node, "passing");
+        test.registerAsAgent(
+                """
+                {"Node": "%1$s", "Address": "x", "Service": {"Service": "%2$s"},
+                 "Checks": [{"CheckID": "%2$s", "Name": "check", "ServiceID": "%2$s", "Status": "%3$s"}]}
+                """
+                        .formatted(node, service, status));
+    }
+
+    private void setNode(String node, String status) {
+        test.registerAsAgent(
+                """
+                {"Node": "%s", "Address": "x", "Checks": [{"CheckID": "serfHealth", "Name": "serf", "Status": "%s"}]}
+                """
+                        .formatted(node, status));
+    }
+
+    private void deregister(String node, String service) {
+        test.deregister("{\"Node\": \"%s\", \"ServiceID\": \"%s\"}".formatted(node, service));
+    }
+
+    private void removeNode(String node) {
+        test.deregister("{\"Node\": \"%s\"}".formatted(node));
+    }
+
+    /** Publishes the report of an HAProxy that routes to {@code web}. */
+    private void publish(String node, String fields, boolean isLocked) {
+        setNode(node, "passing");
+        String key = "registry-haproxy/" + node + "/x";
+        String report =
+                """
+                {"node":"%s",%s"inSync":true,"reportedAt":"%s","services":[{"service":"web","up":1}]}
+                """
+                        .formatted(node, fields, now());
+        test.put(key, report);
+        if (isLocked) {
+            String session =
+                    test.createSession(
+                            new Session("", "", node, 0, "release", "", List.of(), null, 0, 0));
+            test.kv(new KvWrite(KvWrite.Verb.LOCK, key, report.getBytes(UTF_8), 0, 0, session));
+        }
+    }
+}
