@@ -23,7 +23,7 @@ jobs:
         with:
           # The rolling upgrade tests build an earlier commit.
           fetch-depth: 0
-      # The comparison with Consul installs Consul from conda-forge.
+      # The tests install Consul and ntfy from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -69,6 +69,7 @@ const sections = {
     },
     'Operate': {
       'Monitoring and alerts': 'guides/monitoring',
+      'Notifications': 'guides/notifications',
       'Logging': 'guides/logging',
       'Add or replace a server': 'guides/add-server',
       'Remove a server or node': 'guides/remove-server',

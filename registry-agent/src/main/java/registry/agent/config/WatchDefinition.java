@@ -38,7 +38,8 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                     "nodes", Set.of("filter"),
                     "service", Set.of("service", "tag", "passingonly", "filter"),
                     "checks", Set.of("service", "state", "filter"),
-                    "event", Set.of("name"));
+                    "event", Set.of("name"),
+                    "health", Set.of());
 
     /** The name of the required parameter, for each watch type that has one. */
     private static final Map<String, String> REQUIRED =

@@ -56,6 +56,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
                         query.addIfNotEmpty("name", text(parameters, "name"));
                         yield "/v1/event/list";
                     }
+                    case HealthWatch.TYPE -> "/v1/health/summary";
                     default ->
                             throw new IllegalArgumentException(
                                     "unsupported watch type: " + definition.type());

@@ -9,7 +9,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.WatchDefinition;
@@ -24,7 +27,8 @@ import registry.common.tls.ClientTls;
  * <p>A new watch calls its handler with the current state. A new event watch instead ignores the
  * events that were fired before it started. After a restart or reload, a handler is called only if
  * the result has changed or a shutdown interrupted the last call. A handler failure is logged, and
- * the handler is called again on the next change. This class is thread-safe.
+ * the handler is called again on the next change. {@link HealthWatch} has its own rules. This class
+ * is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
@@ -77,33 +81,37 @@ public final class WatchRunner implements AutoCloseable {
             }
         }
         String key = key(definition);
-        var state =
-                new WatchState(
-                        definition.type(), store.seen(key), saved -> store.saveSeen(key, saved));
+        String saved = store.seen(key);
         Thread thread =
                 Thread.ofVirtual()
                         .name("watch-" + definition.type())
-                        .start(() -> run(definition, state));
+                        .start(() -> run(definition, saved, state -> store.saveSeen(key, state)));
         return new RunningWatch(definition, thread);
     }
 
-    private void run(WatchDefinition definition, WatchState state) {
+    private void run(WatchDefinition definition, @Nullable String saved, Consumer<String> save) {
         JsonNode parameters = definition.parameters();
         String token = parameters.path("token").asText("");
         Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token);
+        BiConsumer<IOException, Duration> errorListener =
+                (e, retry) ->
+                        log.error(
+                                "Watch errored: type={} error=\"{}\" retry={}s",
+                                definition.type(),
+                                e.getMessage(),
+                                retry.toSeconds());
         try (var client = RegistryClient.shortLived(agent, headers, tls)) {
             WatchHandler handler = handler(definition);
+            if (definition.type().equals(HealthWatch.TYPE)) {
+                new HealthWatch(definition, client, handler, errorListener).run(saved, save);
+                return;
+            }
             new WatchLoop(
                             definition,
                             client,
                             (index, result) -> handle(definition, handler, index, result),
-                            state,
-                            (e, retry) ->
-                                    log.error(
-                                            "Watch errored: type={} error=\"{}\" retry={}s",
-                                            definition.type(),
-                                            e.getMessage(),
-                                            retry.toSeconds()),
+                            new WatchState(definition.type(), saved, save),
+                            errorListener,
                             Thread::sleep)
                     .run();
         } catch (IOException e) {

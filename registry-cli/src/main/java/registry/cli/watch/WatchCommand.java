@@ -4,9 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import registry.agent.config.WatchDefinition;
+import registry.agent.watch.HealthWatch;
 import registry.agent.watch.ScriptWatchHandler;
 import registry.agent.watch.WatchHandler;
 import registry.agent.watch.WatchLoop;
@@ -34,23 +37,31 @@ public final class WatchCommand {
         if (validationError.isPresent()) {
             throw new CommandException(validationError.get());
         }
-        // Fail if the agent is unreachable at startup. Later failures are retried.
-        agent.getJson("Error querying Consul agent", "/v1/agent/self");
+        boolean isHealth = watch.type().equals(HealthWatch.TYPE);
+        // Fail if the agent is unreachable at startup. Later failures are retried. A health watch
+        // probes an endpoint that needs no ACL permission.
+        agent.getJson(
+                "Error querying Consul agent", isHealth ? "/v1/agent/members" : "/v1/agent/self");
+        RegistryClient client = agent.client();
+        BiConsumer<IOException, Duration> errorListener =
+                (e, retry) ->
+                        terminal.printError(
+                                "Watch errored: type=%s error=\"%s\" retry=%ds"
+                                        .formatted(
+                                                watch.type(),
+                                                AgentConnection.reason(e, client.agent()),
+                                                retry.toSeconds()));
+        boolean hasCommand = !flags.arguments().isEmpty();
+        WatchHandler handler = hasCommand ? script(flags) : (_, result) -> show(result, terminal);
         try {
-            RegistryClient client = agent.client();
-            new WatchLoop(
-                            watch,
-                            flags.arguments().isEmpty(),
-                            client,
-                            handler(flags, terminal),
-                            (e, retry) -> {
-                                String reason = AgentConnection.reason(e, client.agent());
-                                terminal.printError(
-                                        "Watch errored: type=%s error=\"%s\" retry=%ds"
-                                                .formatted(
-                                                        watch.type(), reason, retry.toSeconds()));
-                            })
-                    .run();
+            if (!isHealth) {
+                WatchHandler reporting = reportingFailures(handler, flags, terminal);
+                new WatchLoop(watch, !hasCommand, client, reporting, errorListener).run();
+            } else if (hasCommand) {
+                new HealthWatch(watch, client, handler, errorListener).run(null, _ -> {});
+            } else {
+                new HealthWatch(watch, client, handler, errorListener).runOnce();
+            }
         } catch (IOException e) {
             throw new CommandException(String.valueOf(e.getMessage()));
         }
@@ -82,18 +93,18 @@ public final class WatchCommand {
         return parameters;
     }
 
-    private static WatchHandler handler(Flags flags, Terminal terminal) {
+    private static WatchHandler script(Flags flags) {
         List<String> child = flags.arguments();
-        if (child.isEmpty()) {
-            return (index, result) -> show(result, terminal);
-        }
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
-        var script =
-                new ScriptWatchHandler(
-                        shell ? ScriptWatchHandler.inShell(String.join(" ", child)) : child, null);
+        return new ScriptWatchHandler(
+                shell ? ScriptWatchHandler.inShell(String.join(" ", child)) : child, null);
+    }
+
+    private static WatchHandler reportingFailures(
+            WatchHandler handler, Flags flags, Terminal terminal) {
         return (index, result) -> {
             try {
-                return script.handle(index, result);
+                return handler.handle(index, result);
             } catch (IOException e) {
                 String failed = "Error executing handler: " + e.getMessage();
                 if (!flags.isOn("keep-running")) {
