@@ -123,7 +123,7 @@ final class CompletionCommand {
                             : Stream.of("json", "pretty");
             case "service" -> command.equals("maint") ? localServiceIds() : serviceNames();
             case "id" -> command.equals("services deregister") ? localServiceIds() : Stream.empty();
-            case "node", "near" -> fieldValues("/v1/catalog/nodes", "Node");
+            case "node", "near" -> nodeNames();
             case "key", "prefix" -> keys(prefix);
             default -> Stream.empty();
         };
@@ -132,7 +132,9 @@ final class CompletionCommand {
     private Stream<String> firstArguments(String prefix) {
         return switch (command) {
             case "completion" -> SHELLS.stream();
-            case "services list", "why" -> serviceNames();
+            case "services list" -> serviceNames();
+            case "why" -> Stream.concat(serviceNames(), nodeNames());
+            case "dismiss" -> dismissibleProblemIds();
             case "force-leave" -> fieldValues("/v1/agent/members", "Name");
             case "kv get", "kv put", "kv delete", "kv export", "lock" -> keys(prefix);
             default -> Stream.empty();
@@ -143,6 +145,18 @@ final class CompletionCommand {
         return query("/v1/catalog/services", new UrlQuery())
                 .propertyStream()
                 .map(Map.Entry::getKey);
+    }
+
+    private Stream<String> nodeNames() {
+        return fieldValues("/v1/catalog/nodes", "Node");
+    }
+
+    private Stream<String> dismissibleProblemIds() {
+        return query("/v1/health/summary", new UrlQuery())
+                .path("Problems")
+                .valueStream()
+                .filter(problem -> problem.path("Dismissible").asBoolean())
+                .map(problem -> problem.path("ID").asText());
     }
 
     private Stream<String> localServiceIds() {

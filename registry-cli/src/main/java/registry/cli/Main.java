@@ -60,7 +60,7 @@ public final class Main {
      */
     private static final Pattern TRAILING_FLAG_COMMANDS =
             Pattern.compile(
-                    "acl check|catalog .*|checks history|kv get|members|services list|snapshot inspect|status|validate|why");
+                    "acl check|catalog .*|checks history|dismiss|kv get|members|services list|snapshot inspect|status|validate|why");
 
     // These lists define the sections of the top-level help. All other commands are listed under
     // "Operate the cluster".
@@ -126,6 +126,7 @@ public final class Main {
                 "completion",
                 (flags, terminal, _) -> CompletionCommand.run(COMMANDS, flags, terminal));
         ACTIONS.put("debug", DebugCommand::run);
+        ACTIONS.put("dismiss", HealthCommands::dismiss);
         ACTIONS.put("event", MemberCommands::event);
         ACTIONS.put("exec", MemberCommands::exec);
         ACTIONS.put("force-leave", MemberCommands::forceLeave);

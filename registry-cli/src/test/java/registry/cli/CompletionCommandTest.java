@@ -21,6 +21,10 @@ class CompletionCommandTest {
         line = new CommandLine();
         line.on("GET /v1/catalog/services?stale=", 200, "{\"db\":[],\"web\":[],\"web\\nx\":[]}")
                 .on("GET /v1/catalog/nodes?stale=", 200, "[{\"Node\":\"n1\"}]")
+                .on(
+                        "GET /v1/health/summary?stale=",
+                        200,
+                        "{\"Problems\":[{\"ID\":\"node:n3\",\"Dismissible\":true},{\"ID\":\"servers\"}]}")
                 .on("GET /v1/agent/members?stale=", 200, "[{\"Name\":\"n2\"}]")
                 .on("GET /v1/agent/services?stale=", 200, "{\"web-1\":{\"ID\":\"web-1\"}}")
                 .on("GET /v1/kv/a?keys=&separator=%2F&stale=", 200, "[\"a/\",\"ab\"]");
@@ -42,7 +46,8 @@ class CompletionCommandTest {
                     agent -data-dir /x -boot | -bootstrap -bootstrap-expect
                     kv get --rec | --recurse
                     status -format=j | -format=json
-                    'why ' | db web
+                    'why ' | db n1 web
+                    'dismiss ' | node:n3
                     'why web ' | ''
                     services list w | web
                     watch -service w | web

@@ -357,8 +357,11 @@ class MainTest {
         line.on("GET /v1/kv/x", 403, "ACL not found: auth method \"m\" not found");
         assertThat(line.run("kv", "get", "x").err()).doesNotContain("token");
         line.on("GET /v1/catalog/datacenters", 500, "No cluster leader")
-                .on("GET /v1/health/summary", 200, "{\"Leader\":false,\"Message\":\"start s1\"}");
-        assertThat(line.run("catalog", "datacenters").err()).endsWith("\nstart s1\n");
+                .on(
+                        "GET /v1/health/summary",
+                        200,
+                        "{\"Leader\":false,\"Problems\":[{\"Title\":\"No leader\",\"Detail\":\"start s1\"}]}");
+        assertThat(line.run("catalog", "datacenters").err()).endsWith("\nNo leader: start s1\n");
     }
 
     @Test

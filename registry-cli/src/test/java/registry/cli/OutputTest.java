@@ -39,8 +39,9 @@ class OutputTest {
     private static String summary(String state, boolean hasLeader) {
         return """
         {"State":"down","Message":"1 problem","Leader":%s,"Complete":true,"Problems":[
-         {"Kind":"service","Name":"db","State":"down","Message":"db is down"},
-         {"Kind":"service","Name":"web","State":"%s","Message":"web is %2$s"}]}
+         {"Subject":"service","Name":"db","State":"down","Title":"db is down","Services":["db"]},
+         {"Subject":"service","Name":"web","State":"%s","Title":"web is %2$s","Services":["web"]}],
+         "ServiceStates":[{"Name":"web","State":"%2$s","Title":"web is %2$s"}]}
         """
                 .formatted(hasLeader, state);
     }
@@ -69,7 +70,7 @@ class OutputTest {
     }
 
     @Test
-    void whyDistinguishesUnknownFromDeregisteredService() {
+    void whyExitsWithUnknownIfSummaryHasNoStateForName() {
         String noProblems =
                 "{\"State\":\"healthy\",\"Leader\":true,\"Complete\":%s,\"Problems\":[]}";
         line.on(WEB_SUMMARY, 500, "rpc error");
@@ -77,10 +78,12 @@ class OutputTest {
         line.on(WEB_SUMMARY, 200, noProblems.formatted(true));
         assertThat(line.run("why", "web").code()).as("never registered").isEqualTo(3);
         line.on(
-                "GET /v1/health/history?limit=1000&service=web&stale=",
+                "GET /v1/health/history?limit=1000&service=web&stale=&states=",
                 200,
                 "[{\"Node\":\"n1\",\"ServiceID\":\"web\"}]");
-        assertThat(line.run("why", "web").code()).as("deregistered").isEqualTo(2);
+        var deregistered = line.run("why", "web");
+        assertThat(deregistered.out()).contains("web was deregistered on n1");
+        assertThat(deregistered.code()).as("not down, because status is healthy").isEqualTo(3);
         line.on(WEB_SUMMARY, 200, noProblems.formatted(false));
         assertThat(line.run("why", "web").code()).as("filtered by ACLs").isEqualTo(3);
     }

@@ -119,14 +119,14 @@ final class ProblemTracker {
     void observe(JsonNode summary) {
         headline = summary.path("Message").asText();
         if (!summary.path("Leader").asBoolean()) {
-            // The most severe problem of the servers explains why there is no leader.
-            summary.path("Problems")
-                    .valueStream()
-                    .filter(problem -> problem.path("Subject").asText().equals("servers"))
-                    .findFirst()
-                    .ifPresentOrElse(
-                            problem -> observeOnly(Problem.of(CLUSTER_ID, problem)),
-                            () -> observeFailure(headline));
+            JsonNode problems = summary.path("Problems");
+            // A server that waits for an operator reports only its reason for waiting.
+            JsonNode cause =
+                    problems.valueStream()
+                            .filter(problem -> problem.path("Kind").asText().equals("no_leader"))
+                            .findFirst()
+                            .orElse(problems.path(0));
+            observeOnly(Problem.of(CLUSTER_ID, cause));
             return;
         }
         Set<String> unhealthyServices =

@@ -150,7 +150,7 @@ class HealthWatchTest {
             if (!hasLeader(time)) {
                 ObjectNode stale = summary().put("Leader", false);
                 addProblem(stale, IDS.get(random.nextInt(2)), "down");
-                addProblem(stale, "servers", "down").put("Subject", "servers");
+                addProblem(stale, "servers", "down").put("Kind", "no_leader");
                 return random.nextBoolean() ? stale : null;
             }
             ObjectNode summary = summary();

@@ -87,7 +87,7 @@ public final class ServiceListCommand {
     private static List<Instance> query(String name, AgentConnection agent) {
         var instances = new ArrayList<Instance>();
         if (name.isEmpty()) {
-            // Only this endpoint returns the instances and checks of all services at once.
+            // Only this endpoint returns the instances and checks of all services in one response.
             for (JsonNode node : agent.getJson(ERROR, "/v1/internal/ui/nodes")) {
                 for (JsonNode service : node.path("Services")) {
                     instances.add(Instance.of(node, service, node.path("Checks")));

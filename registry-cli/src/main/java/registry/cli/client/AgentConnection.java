@@ -344,9 +344,13 @@ public final class AgentConnection implements AutoCloseable {
         if (response.status() == 403 && isAnonymous) {
             return "\nThis request requires an ACL token" + missingTokenHint();
         }
-        return response.text().contains(ErrorTexts.NO_LEADER)
-                ? ("\n" + summary().path("Message").asText()).stripTrailing()
-                : "";
+        if (!response.text().contains(ErrorTexts.NO_LEADER)) {
+            return "";
+        }
+        JsonNode problem = summary().path("Problems").path(0);
+        String detail = problem.path("Detail").asText();
+        return ("\n" + problem.path("Title").asText() + (detail.isEmpty() ? "" : ": " + detail))
+                .stripTrailing();
     }
 
     /**

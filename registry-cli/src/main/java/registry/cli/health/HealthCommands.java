@@ -6,26 +6,27 @@ import java.time.Duration;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.client.FastJsonParser;
 import registry.cli.kv.KvCommands;
-import registry.cli.terminal.Color;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.cli.terminal.TextTable;
 import registry.common.cli.Flags;
+import registry.common.cli.SpellingSuggestions;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /**
- * The {@code status}, {@code why} and {@code checks history} commands, which Consul does not have.
+ * The {@code status}, {@code why}, {@code dismiss} and {@code checks history} commands, which
+ * Consul does not have.
  */
 public final class HealthCommands {
     private static final String SUMMARY_PATH = "/v1/health/summary";
     private static final String HISTORY_PATH = "/v1/health/history";
-    private static final String WHY_ERROR = "Error querying service health";
+    private static final String WHY_ERROR = "Error querying health";
+    private static final String MAX_NODE_CHANGES = "3";
 
     private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(5);
 
@@ -56,41 +57,11 @@ public final class HealthCommands {
         if (flags.isJson()) {
             terminal.printJson(summary);
         } else {
-            printColored(
-                    new HealthFormatter(ZonedDateTime.now()).lines(summary),
-                    summary,
-                    summary.path("State").asText(),
-                    terminal);
+            new HealthFormatter(ZonedDateTime.now())
+                    .lines(summary)
+                    .forEach(line -> line.print(terminal));
         }
         exitWith(summary.path("State").asText());
-    }
-
-    /**
-     * Prints the lines of a report. If a line starts with the message of a problem, that message is
-     * colored according to the problem's state.
-     *
-     * @param overallState the state that determines the color of the first line, unless that line
-     *     describes a problem
-     */
-    private static void printColored(
-            List<String> lines, JsonNode summary, String overallState, Terminal terminal) {
-        for (int i = 0; i < lines.size(); i++) {
-            String line = lines.get(i);
-            Optional<JsonNode> problem =
-                    summary.path("Problems")
-                            .valueStream()
-                            .filter(each -> line.startsWith(each.path("Message").asText()))
-                            .findFirst();
-            if (problem.isPresent()) {
-                int length = problem.get().path("Message").asText().length();
-                terminal.printHighlighted(
-                        line, 0, length, Color.ofState(problem.get().path("State").asText()));
-            } else if (i == 0) {
-                terminal.printHighlighted(line, 0, line.length(), Color.ofState(overallState));
-            } else {
-                terminal.println(line);
-            }
-        }
     }
 
     /**
@@ -111,43 +82,93 @@ public final class HealthCommands {
     }
 
     /**
-     * Explains the health of a service. Without an argument, this is the same as {@link #status}.
+     * Explains the health of a service or node. Without a name, this is the same as {@link
+     * #status}.
      */
     public static void why(Flags flags, Terminal terminal, AgentConnection agent) {
-        String service = flags.argument();
-        if (service.isEmpty()) {
+        boolean isNode = !flags.get("node").isEmpty();
+        if (isNode && !flags.arguments().isEmpty()) {
+            throw CommandException.usageError("Specify either NAME or -node, not both.");
+        }
+        String name = isNode ? flags.get("node") : flags.argument();
+        if (name.isEmpty()) {
             status(flags, terminal, agent);
             return;
         }
-        ServiceDiagnosis diagnosis;
+        String state;
         try {
-            diagnosis = diagnose(service, agent);
+            state = explain(name, isNode, flags.isJson(), terminal, agent);
         } catch (CommandException e) {
             throw new CommandException(e.text(), UNKNOWN);
         }
-        JsonNode summary = diagnosis.summary();
+        exitWith(state);
+    }
+
+    /** Prints the diagnosis, and returns the state that determines the exit code. */
+    private static String explain(
+            String name, boolean isNode, boolean isJson, Terminal terminal, AgentConnection agent) {
+        var query = new UrlQuery().addIf(!isNode, "service", name);
+        JsonNode summary = agent.getJson(WHY_ERROR, SUMMARY_PATH, query);
+        var formatter = new HealthFormatter(ZonedDateTime.now());
         boolean hasLeader = summary.path("Leader").asBoolean();
         if (!hasLeader) {
             terminal.printError(
-                    summary.path("Message").asText() + "\n" + HealthFormatter.LAST_KNOWN_STATE);
+                    formatter.heading(summary.path("Problems").path(0)).text()
+                            + "\n"
+                            + HealthFormatter.LAST_KNOWN_STATE);
         }
-        if (flags.isJson()) {
-            terminal.printJson(diagnosis.toJson());
+        boolean isService = !isNode && !ServiceDiagnosis.entry(summary, name).isMissingNode();
+        NodeDiagnosis node = isService ? null : diagnoseNode(name, summary, formatter, agent);
+        boolean isFound = node == null || node.exists();
+        Diagnosis diagnosis =
+                node != null && (isNode || isFound)
+                        ? node
+                        : diagnoseService(name, summary, formatter, agent);
+        if (isJson) {
+            terminal.printJson(
+                    diagnosis
+                            .toJson()
+                            .put("State", diagnosis.state())
+                            .put("Leader", hasLeader)
+                            .put("Complete", summary.path("Complete").asBoolean()));
         } else {
-            printColored(diagnosis.lines(), summary, diagnosis.state(), terminal);
+            diagnosis.lines().forEach(line -> line.print(terminal));
         }
-        exitWith(hasLeader ? diagnosis.state() : "down");
+        String similar = isFound ? "" : similarName(name, isNode, summary, agent);
+        if (!similar.isEmpty()) {
+            terminal.printError("Did you mean \"%s\"?".formatted(similar));
+        }
+        return hasLeader ? diagnosis.state() : "down";
     }
 
-    private static ServiceDiagnosis diagnose(String service, AgentConnection agent) {
-        JsonNode summary =
-                agent.getJson(WHY_ERROR, SUMMARY_PATH, new UrlQuery().add("service", service));
+    private static String similarName(
+            String name, boolean isNode, JsonNode summary, AgentConnection agent) {
+        var names = new ArrayList<String>();
+        getOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery())
+                .forEach(node -> names.add(node.path("Node").asText()));
+        if (!isNode) {
+            getOrEmpty(agent, "/v1/catalog/services", new UrlQuery())
+                    .fieldNames()
+                    .forEachRemaining(names::add);
+            summary.path("ServiceStates").forEach(entry -> names.add(entry.path("Name").asText()));
+        }
+        return SpellingSuggestions.of(name, names);
+    }
+
+    private static NodeDiagnosis diagnoseNode(
+            String name, JsonNode summary, HealthFormatter formatter, AgentConnection agent) {
+        JsonNode node =
+                getOrEmpty(agent, UrlQuery.path("/v1/internal/ui/node/", name), new UrlQuery());
+        var query = new UrlQuery().add("limit", MAX_NODE_CHANGES).add("node", name);
+        return new NodeDiagnosis(
+                name, summary, node, getOrEmpty(agent, HISTORY_PATH, query), formatter);
+    }
+
+    private static ServiceDiagnosis diagnoseService(
+            String service, JsonNode summary, HealthFormatter formatter, AgentConnection agent) {
         JsonNode allChanges = getOrEmpty(agent, HISTORY_PATH, new UrlQuery().add("limit", "1000"));
-        JsonNode changes =
-                getOrEmpty(
-                        agent,
-                        HISTORY_PATH,
-                        new UrlQuery().add("limit", "1000").add("service", service));
+        var query = new UrlQuery().add("limit", "1000").add("service", service).add("states", "");
+        JsonNode changes = getOrEmpty(agent, HISTORY_PATH, query);
         List<JsonNode> reports = new ArrayList<>();
         var recurse = new UrlQuery().add("recurse", "");
         for (JsonNode key : getOrEmpty(agent, "/v1/kv/registry-haproxy/", recurse)) {
@@ -160,7 +181,6 @@ public final class HealthCommands {
                 // not JSON.
             }
         }
-        var formatter = new HealthFormatter(ZonedDateTime.now());
         return new ServiceDiagnosis(service, summary, changes, allChanges, reports, formatter);
     }
 
@@ -170,6 +190,22 @@ public final class HealthCommands {
         return response.status() == 200
                 ? Json.tree(response.body())
                 : Json.mapper().createArrayNode();
+    }
+
+    /** Dismisses a problem about a service, node or HAProxy that was removed on purpose. */
+    public static void dismiss(Flags flags, Terminal terminal, AgentConnection agent) {
+        String id = flags.argument();
+        if (id.isEmpty()) {
+            throw CommandException.usageError(
+                    "A problem ID must be specified. \"registry status\" shows the IDs of the "
+                            + "problems that can be dismissed.");
+        }
+        agent.call(
+                "Error dismissing problem \"%s\"".formatted(id),
+                "PUT",
+                UrlQuery.path("/v1/health/dismiss/", id),
+                new UrlQuery());
+        terminal.println("Dismissed problem: " + id);
     }
 
     /** Prints the status changes of a check, oldest first. */

@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import registry.api.HealthChange;
 import registry.api.HealthCheck;
-import registry.cli.terminal.Terminal;
 
 /**
  * Formats the health summary, the health history and HAProxy status reports for the terminal.
@@ -19,7 +19,7 @@ import registry.cli.terminal.Terminal;
  */
 record HealthFormatter(ZonedDateTime now) {
     static final String LAST_KNOWN_STATE =
-            "The following is the last known state and may be out of date.";
+            "Without a leader, this is the last known state and may be out of date.";
 
     private static final int MAX_INSTANCE_IDS = 5;
     private static final String SINCE = " (since %s, %s ago)";
@@ -27,44 +27,93 @@ record HealthFormatter(ZonedDateTime now) {
     private static final DateTimeFormatter DATE_TIME =
             DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
 
-    /**
-     * Returns the output lines of {@code registry status}. The first line is the summary's
-     * headline, and the problems follow. Suppressed problems are omitted. If a problem's message
-     * equals the headline, the problem replaces the headline so that the message is not printed
-     * twice.
-     */
-    List<String> lines(JsonNode summary) {
-        var lines = new ArrayList<String>();
+    /** Returns the output of {@code registry status}. */
+    List<Line> lines(JsonNode summary) {
+        var lines = new ArrayList<Line>();
+        JsonNode problems = summary.path("Problems");
         String headline = summary.path("Message").asText();
-        lines.add(headline);
+        if (!headline.equals(problems.path(0).path("Title").asText())) {
+            lines.add(new Line(summary.path("State").asText(), headline, ""));
+        }
+        for (JsonNode problem : problems) {
+            if (!lines.isEmpty()) {
+                lines.add(Line.EMPTY);
+            }
+            lines.addAll(problem(problem));
+        }
         if (!summary.path("Leader").asBoolean()) {
-            lines.add(LAST_KNOWN_STATE);
-        }
-        for (JsonNode problem : summary.path("Problems")) {
-            if (problem.path("Suppressed").asBoolean()) {
-                continue;
-            }
-            if (problem.path("Message").asText().equals(headline)) {
-                lines.removeFirst();
-                lines.addAll(0, problem(problem));
-            } else {
-                lines.add("");
-                lines.addAll(problem(problem));
-            }
-        }
-        return lines.stream().map(line -> Terminal.printable(line, "")).toList();
-    }
-
-    /** Returns the message of a problem, its causes, and the remediation for the first cause. */
-    List<String> problem(JsonNode problem) {
-        var lines = new ArrayList<String>();
-        lines.add(problem.path("Message").asText() + formatTime(SINCE, problem.path("Since")));
-        problem.path("Causes").forEach(cause -> lines.add("  " + cause(cause)));
-        String remediation = problem.path("Causes").path(0).path("Remediation").asText("");
-        if (!remediation.isEmpty()) {
-            lines.add("  " + remediation);
+            lines.add(Line.EMPTY);
+            lines.add(Line.plain(LAST_KNOWN_STATE));
+        } else if (problems.isEmpty() && summary.hasNonNull("Totals")) {
+            lines.addAll(checked(summary));
         }
         return lines;
+    }
+
+    private static List<Line> checked(JsonNode summary) {
+        JsonNode totals = summary.path("Totals");
+        return Stream.of(
+                        "Services:  %d, with %s passing"
+                                .formatted(
+                                        summary.path("Services").asInt(),
+                                        count(totals.path("PassingInstances").asInt(), "instance")),
+                        "Nodes:     " + totals.path("Nodes").asInt(),
+                        "Servers:   %d, of which %d can fail without losing quorum"
+                                .formatted(
+                                        totals.path("Servers").asInt(),
+                                        totals.path("FailureTolerance").asInt()),
+                        "HAProxies: %d reporting".formatted(totals.path("LoadBalancers").asInt()))
+                .map(Line::indented)
+                .toList();
+    }
+
+    static String count(int number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
+    }
+
+    /** Returns the description of a problem, followed by its advice. */
+    List<Line> problem(JsonNode problem) {
+        var lines = new ArrayList<>(describe(problem));
+        lines.addAll(advice(problem));
+        return lines;
+    }
+
+    /** Returns the heading and the failing checks of a problem or of a service's state. */
+    List<Line> describe(JsonNode entry) {
+        var lines = new ArrayList<>(List.of(heading(entry)));
+        // The only cause of an unreachable node would repeat the heading.
+        if (!entry.path("Kind").asText().equals("node_unreachable")) {
+            entry.path("Causes").forEach(cause -> lines.add(Line.indented(cause(cause))));
+        }
+        return lines;
+    }
+
+    Line heading(JsonNode entry) {
+        return new Line(
+                entry.path("State").asText(),
+                entry.path("Title").asText(),
+                withPrefix(": ", entry.path("Detail").asText())
+                        + formatTime(SINCE, entry.path("Since")));
+    }
+
+    static List<Line> advice(JsonNode problem) {
+        var lines = new ArrayList<Line>();
+        for (JsonNode advice : problem.path("Advice")) {
+            String command = withPrefix(": ", advice.path("Command").asText());
+            lines.add(Line.indented(advice.path("Text").asText() + command));
+        }
+        if (problem.path("Dismissible").asBoolean()) {
+            String id = shellWord(problem.path("ID").asText());
+            lines.add(
+                    Line.indented(
+                            "If this is intended, dismiss the problem: registry dismiss " + id));
+        }
+        return lines;
+    }
+
+    /** Quotes an untrusted name, so that the user can safely paste it into a shell. */
+    private static String shellWord(String word) {
+        return word.matches("[\\w.:/-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
     }
 
     /** Returns a line such as "web-2 on n2: check http is critical (since …): timeout". */
@@ -102,6 +151,14 @@ record HealthFormatter(ZonedDateTime now) {
     String change(JsonNode change) {
         String checkId = change.path("CheckID").asText();
         String to = change.path("To").asText();
+        String timeAndOutput =
+                formatTime(" at %s (%s ago)", change.path("Time"))
+                        + withPrefix(": ", change.path("Output").asText());
+        if (checkId.equals(HealthChange.SERVICE_STATE)) {
+            return change.path("ServiceName").asText()
+                    + (to.isEmpty() ? " was removed" : " changed to " + to)
+                    + timeAndOutput;
+        }
         String event =
                 checkId.isEmpty()
                         ? change.path("ServiceID").asText()
@@ -109,10 +166,7 @@ record HealthFormatter(ZonedDateTime now) {
                         : "check "
                                 + checkId
                                 + (to.isEmpty() ? " was removed" : " changed to " + to);
-        return event
-                + (" on " + change.path("Node").asText())
-                + formatTime(" at %s (%s ago)", change.path("Time"))
-                + withPrefix(": ", change.path("Output").asText());
+        return event + " on " + change.path("Node").asText() + timeAndOutput;
     }
 
     /**
@@ -133,8 +187,11 @@ record HealthFormatter(ZonedDateTime now) {
             parts.add("serving the last known instances");
         }
         if (backend.path("failedPercent").asInt() > 0) {
-            parts.add(backend.path("failedPercent") + "% of requests are failing");
+            int percent = backend.path("failedPercent").asInt();
+            parts.add((percent < 100 ? "at least " : "") + percent + "% of requests are failing");
         }
+        backend.path("failingServers")
+                .forEach(server -> parts.add(server.asText() + " is failing"));
         for (JsonNode difference : backend.path("differences")) {
             String state =
                     switch (difference.path("state").asText()) {

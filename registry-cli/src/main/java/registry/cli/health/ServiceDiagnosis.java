@@ -8,18 +8,18 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
+import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
-import registry.cli.terminal.Terminal;
 
 /**
- * Builds the output of {@code registry why}. The output has three parts: the problems of one
- * service in the format of {@code registry status}, related recent changes, and the status of the
- * service in each HAProxy.
+ * The state of one service, its recent changes, its status in each HAProxy, and the problems that
+ * affect it.
  *
  * @param service the name of the service
  * @param summary the response of {@code /v1/health/summary?service=NAME}
- * @param serviceChanges the health history of the service, newest first
+ * @param serviceChanges the health history of the service, including its states, newest first
  * @param allChanges the health history of all nodes, newest first
  * @param reports the current status reports of registry-haproxy
  */
@@ -29,56 +29,90 @@ record ServiceDiagnosis(
         JsonNode serviceChanges,
         JsonNode allChanges,
         List<JsonNode> reports,
-        HealthFormatter formatter) {
+        HealthFormatter formatter)
+        implements Diagnosis {
     private static final int MAX_EARLIER_CHANGES = 3;
+    private static final int MAX_STATE_CHANGES = 4;
     private static final Duration EARLIER_CHANGES_WINDOW = Duration.ofMinutes(10);
 
-    List<String> lines() {
-        var lines = new ArrayList<String>();
-        relevantProblems().forEach(problem -> lines.addAll(formatter.problem(problem)));
-        JsonNode serviceProblem = serviceProblem();
-        JsonNode causes = serviceProblem.path("Causes");
-        if (serviceProblem.isMissingNode()) {
-            lines.addFirst(service + ": " + noInstancesMessage());
+    /**
+     * Returns the service's entry in the summary, or Jackson's {@code MissingNode} if it has none.
+     * The summary includes the requested service unless it has neither instances nor a problem.
+     */
+    static JsonNode entry(JsonNode summary, String service) {
+        return summary.path("ServiceStates")
+                .valueStream()
+                .filter(entry -> entry.path("Name").asText().equalsIgnoreCase(service))
+                .findFirst()
+                .orElse(Json.mapper().missingNode());
+    }
+
+    @Override
+    public String state() {
+        return entry(summary, service).path("State").asText("unknown");
+    }
+
+    @Override
+    public List<Line> lines() {
+        JsonNode entry = entry(summary, service);
+        var lines = new ArrayList<Line>();
+        if (entry.isMissingNode()) {
+            lines.add(new Line(state(), service, ": " + noInstancesMessage()));
+        } else {
+            lines.addAll(formatter.describe(entry));
         }
-        if (!causes.isEmpty()) {
-            lines.addAll(earlierChanges(causes.get(0)));
-        } else if (!serviceProblem.isMissingNode() && !serviceChanges.isEmpty()) {
-            lines.add("  last change: " + formatter.change(serviceChanges.get(0)));
+        var otherProblems = new ArrayList<Line>();
+        for (JsonNode problem : problems()) {
+            if (!problem.path("Title").equals(entry.path("Title"))) {
+                otherProblems.add(Line.EMPTY);
+                otherProblems.add(formatter.heading(problem));
+                otherProblems.addAll(HealthFormatter.advice(problem));
+            } else {
+                lines.addAll(HealthFormatter.advice(problem));
+            }
         }
+        changes(entry.path("Causes")).forEach(text -> lines.add(Line.indented(text)));
         for (JsonNode report : reports) {
             backend(report)
-                    .ifPresent(
-                            backend -> lines.add("  " + HealthFormatter.haproxy(report, backend)));
+                    .ifPresent(backend ->
+                            lines.add(Line.indented(HealthFormatter.haproxy(report, backend))));
         }
-        return lines.stream().map(line -> Terminal.printable(line, "")).toList();
+        lines.addAll(otherProblems);
+        return lines;
     }
 
     /**
-     * Returns the state of the service, using the state names of the health summary. A service
-     * without instances is {@code down} if it appears in the health history. It is {@code unknown}
-     * if it does not appear there, or if ACLs may be hiding its instances.
+     * Returns the changes that may explain a failing check. If no check is failing, returns the
+     * last change of an instance, and the last changes of the service's state.
      */
-    String state() {
-        JsonNode problem = serviceProblem();
-        if (!problem.isMissingNode()) {
-            return problem.path("State").asText();
+    private List<String> changes(JsonNode causes) {
+        if (!causes.isEmpty()) {
+            return earlierChanges(causes.get(0));
         }
-        return summary.path("Complete").asBoolean() && !serviceChanges.isEmpty()
-                ? "down"
-                : "unknown";
+        return Stream.concat(
+                        serviceChanges
+                                .valueStream()
+                                .filter(change -> !isStateChange(change))
+                                .limit(1)
+                                .map(change -> "last change: " + formatter.change(change)),
+                        serviceChanges
+                                .valueStream()
+                                .filter(ServiceDiagnosis::isStateChange)
+                                .limit(MAX_STATE_CHANGES)
+                                .map(change -> "history: " + formatter.change(change)))
+                .toList();
     }
 
-    /** Returns the output of {@code registry why -format=json}. */
-    ObjectNode toJson() {
-        ObjectNode json =
-                Json.mapper()
-                        .createObjectNode()
-                        .put("Service", service)
-                        .put("State", state())
-                        .put("Leader", summary.path("Leader").asBoolean())
-                        .put("Complete", summary.path("Complete").asBoolean());
-        json.putArray("Problems").addAll(relevantProblems());
+    private static boolean isStateChange(JsonNode change) {
+        return change.path("CheckID").asText().equals(HealthChange.SERVICE_STATE);
+    }
+
+    @Override
+    public ObjectNode toJson() {
+        ObjectNode json = Json.mapper().createObjectNode().put("Service", service);
+        JsonNode entry = entry(summary, service);
+        json.set("ServiceState", entry.isMissingNode() ? json.nullNode() : entry);
+        json.putArray("Problems").addAll(problems());
         json.set("Changes", serviceChanges);
         ArrayNode haproxies = json.putArray("HAProxy");
         for (JsonNode report : reports) {
@@ -93,28 +127,16 @@ record ServiceDiagnosis(
         return json;
     }
 
-    /**
-     * Returns the service's entry in the summary's {@code Problems} list, which exists even if the
-     * service is healthy. Returns Jackson's {@code MissingNode} if the service has no instances.
-     */
-    private JsonNode serviceProblem() {
-        return summary.path("Problems")
-                .valueStream()
-                .filter(this::isServiceProblem)
-                .findFirst()
-                .orElse(Json.mapper().missingNode());
+    private List<JsonNode> problems() {
+        return summary.path("Problems").valueStream().filter(this::affectsService).toList();
     }
 
-    private List<JsonNode> relevantProblems() {
-        return summary.path("Problems")
-                .valueStream()
-                .filter(problem -> isServiceProblem(problem) || isRelevantHaproxyProblem(problem))
-                .toList();
-    }
-
-    private boolean isServiceProblem(JsonNode problem) {
-        return problem.path("Kind").asText().equals("service")
-                && problem.path("Name").asText().equalsIgnoreCase(service);
+    /** An HAProxy problem that lists no service concerns the HAProxy as a whole. */
+    private boolean affectsService(JsonNode problem) {
+        JsonNode affected = problem.path("Services");
+        return affected.isEmpty()
+                ? problem.path("Subject").asText().equals("haproxy")
+                : affected.valueStream().map(JsonNode::asText).anyMatch(service::equalsIgnoreCase);
     }
 
     /**
@@ -133,22 +155,8 @@ record ServiceDiagnosis(
             return "no instances found; your token may lack permission to read them";
         }
         return serviceChanges.isEmpty()
-                ? "no instances are registered, and the health history has no record of this service"
-                : "no instances are registered; last change: "
-                        + formatter.change(serviceChanges.get(0));
-    }
-
-    /**
-     * Returns true for an HAProxy problem that either affects the whole HAProxy instance or lists
-     * this service as affected.
-     */
-    private boolean isRelevantHaproxyProblem(JsonNode problem) {
-        JsonNode affected = problem.path("Services");
-        return problem.path("Kind").asText().equals("haproxy")
-                && (affected.isEmpty()
-                        || affected.valueStream()
-                                .map(JsonNode::asText)
-                                .anyMatch(service::equalsIgnoreCase));
+                ? "no service or node has this name"
+                : "no instances are registered";
     }
 
     /**
@@ -172,7 +180,7 @@ record ServiceDiagnosis(
                 .filter(change ->
                         !change.path("CheckID").asText().equals(cause.path("CheckID").asText()))
                 .limit(MAX_EARLIER_CHANGES)
-                .map(change -> "  earlier change: " + formatter.change(change))
+                .map(change -> "earlier change: " + formatter.change(change))
                 .toList();
     }
 }

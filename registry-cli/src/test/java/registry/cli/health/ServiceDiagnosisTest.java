@@ -26,7 +26,7 @@ class ServiceDiagnosisTest {
     private static String cause(
             int changes, String node, String id, String status, String output, int... ids) {
         return """
-        {"Node":"%s","CheckID":"%s","Status":"%s","Since":"%s","Output":"%s","Changes":%d,"Remediation":"run it again","Instances":[%s]}\
+        {"Node":"%s","CheckID":"%s","Status":"%s","Since":"%s","Output":"%s","Changes":%d,"Instances":[%s]}\
         """
                 .formatted(
                         node,
@@ -42,16 +42,22 @@ class ServiceDiagnosisTest {
 
     /** Returns a health summary with one entry for the service web. */
     private static JsonNode web(int healthy, int instances, String... causes) {
-        return summary(
+        String entry =
                 """
-                {"Kind":"service","Name":"web","Message":"web: %d of %d healthy","Since":"%s","Causes":[%s]}\
+                {"Name":"web","Title":"web","Detail":"%d of %d healthy","Since":"%s","Causes":[%s]}\
                 """
-                        .formatted(healthy, instances, SINCE, String.join(",", causes)));
+                        .formatted(healthy, instances, SINCE, String.join(",", causes));
+        String problem =
+                """
+                {"Title":"web","Services":["web"],"Advice":[{"Text":"run it again"}]}\
+                """;
+        return summary(causes.length == 0 ? "" : problem, entry);
     }
 
-    private static JsonNode summary(String problems) {
+    private static JsonNode summary(String problems, String states) {
         return Json.tree(
-                ("{\"Leader\":true,\"Complete\":true,\"Problems\":[" + problems + "]}")
+                "{\"Leader\":true,\"Complete\":true,\"Problems\":[%s],\"ServiceStates\":[%s]}"
+                        .formatted(problems, states)
                         .getBytes(UTF_8));
     }
 
@@ -76,7 +82,7 @@ class ServiceDiagnosisTest {
                         changes,
                         list(reports).valueStream().toList(),
                         new HealthFormatter(NOW.atZone(ZoneOffset.UTC)))
-                .lines();
+                .lines().stream().map(Line::text).toList();
     }
 
     private static String haproxy(String differences) {
@@ -143,27 +149,30 @@ class ServiceDiagnosisTest {
     @Test
     void explainsServiceWithoutInstances() {
         JsonNode gone = list(change("02:55:00.000", "n2", "", "passing", "", ""));
-        assertThat(why(summary(""), gone))
+        assertThat(why(summary("", ""), gone))
                 .containsExactly(
-                        "web: no instances are registered; last change: web-2 was deregistered on n2 at 02:55:00 (10s ago)");
-        assertThat(why(summary(""), list()).getFirst()).contains("no record of this service");
+                        "web: no instances are registered",
+                        "  last change: web-2 was deregistered on n2 at 02:55:00 (10s ago)");
+        assertThat(why(summary("", ""), list()).getFirst())
+                .contains("no service or node has this name");
     }
 
     @Test
     void showsOnlyHaproxyProblemsOfTheService() {
-        String web = "{\"Kind\":\"service\",\"Name\":\"web\",\"Message\":\"web is healthy\"}";
+        String web = "{\"Name\":\"web\",\"Title\":\"web is healthy\"}";
         String other =
-                "{\"Kind\":\"haproxy\",\"Services\":[\"db\"],\"Message\":\"HAProxy on lb1 has no available instance of db\"},";
-        assertThat(why(summary(other + web), list())).containsExactly("web is healthy");
+                "{\"Subject\":\"haproxy\",\"Services\":[\"db\"],\"Title\":\"HAProxy on lb1 has no available instance of db\"}";
+        assertThat(why(summary(other, web), list())).containsExactly("web is healthy");
         String down =
                 """
                 {"server":"n2/web-2","address":"10.0.0.2:80","state":"down","reason":"can't connect"}\
                 """;
-        assertThat(why(summary(other.replace("db", "web") + web), list(), haproxy(down)))
-                .startsWith("HAProxy on lb1 has no available instance of web", "web is healthy")
-                .last()
-                .asString()
-                .endsWith("n2/web-2 at 10.0.0.2:80 is down in HAProxy: can't connect");
+        assertThat(why(summary(other.replace("db", "web"), web), list(), haproxy(down)))
+                .containsExactly(
+                        "web is healthy",
+                        "  HAProxy on lb1 is in sync: 2 up, 0 down, 0 drained; n2/web-2 at 10.0.0.2:80 is down in HAProxy: can't connect",
+                        "",
+                        "HAProxy on lb1 has no available instance of web");
     }
 
     @ParameterizedTest
@@ -179,10 +188,10 @@ class ServiceDiagnosisTest {
                     """)
     void selectsHaproxyProblemsByAffectedServices(String message, String services, boolean shown) {
         String problem =
-                "{\"Kind\":\"haproxy\",\"Message\":\"%s\",\"Services\":[%s]}"
+                "{\"Subject\":\"haproxy\",\"Title\":\"%s\",\"Services\":[%s]}"
                         .formatted(message, services);
 
-        assertThat(why(summary(problem), list()).contains(message)).isEqualTo(shown);
+        assertThat(why(summary(problem, ""), list()).contains(message)).isEqualTo(shown);
     }
 
     @Test
@@ -192,5 +201,23 @@ class ServiceDiagnosisTest {
                 .containsExactly(
                         "web: 1 of 1 healthy (since 02:51:04, 4m ago)",
                         "  last change: check a changed to passing on n2 at 02:55:00 (10s ago): ?[2J");
+    }
+
+    @Test
+    void showsPastOutageAndFailingServersOfHealthyService() {
+        JsonNode changes =
+                list(
+                        """
+                        {"Time":"2026-12-22T02:55:00Z","CheckID":"_service_state","ServiceName":"web","To":"down","Output":"requests fail"}\
+                        """);
+        String report =
+                haproxy("")
+                        .replace(
+                                "\"up\"",
+                                "\"failedPercent\":5,\"failingServers\":[\"n2/web-2\"],\"up\"");
+        assertThat(why(web(1, 1), changes, report))
+                .endsWith(
+                        "  history: web changed to down at 02:55:00 (10s ago): requests fail",
+                        "  HAProxy on lb1 is in sync: 2 up, 0 down, 0 drained; at least 5% of requests are failing; n2/web-2 is failing");
     }
 }

@@ -1,0 +1,15 @@
+package registry.cli.health;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+
+/** The result of {@code registry why} for one service or node. */
+interface Diagnosis {
+    /** Returns the state that determines the exit code, as named in the health summary. */
+    String state();
+
+    List<Line> lines();
+
+    /** Returns the fields of the JSON output that are specific to the service or node. */
+    ObjectNode toJson();
+}

@@ -1,0 +1,39 @@
+package registry.cli.health;
+
+import registry.cli.terminal.Color;
+import registry.cli.terminal.Terminal;
+
+/**
+ * A line of a health report.
+ *
+ * @param title the start of the line, which is shown in the color of {@code state}
+ * @param rest the remainder of the line
+ */
+record Line(String state, String title, String rest) {
+    static final Line EMPTY = plain("");
+
+    Line {
+        title = Terminal.printable(title, "");
+        rest = Terminal.printable(rest, "");
+    }
+
+    static Line plain(String text) {
+        return new Line("", "", text);
+    }
+
+    static Line indented(String text) {
+        return plain("  " + text);
+    }
+
+    String text() {
+        return title + rest;
+    }
+
+    void print(Terminal terminal) {
+        if (title.isEmpty()) {
+            terminal.println(rest);
+        } else {
+            terminal.printHighlighted(text(), 0, title.length(), Color.ofState(state));
+        }
+    }
+}

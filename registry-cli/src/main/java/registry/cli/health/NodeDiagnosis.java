@@ -1,0 +1,105 @@
+package registry.cli.health;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
+import java.util.List;
+import registry.api.HealthCheck;
+import registry.api.json.Json;
+
+/**
+ * The problems that involve one node, and the node's latest changes.
+ *
+ * @param name the name of the node
+ * @param summary the response of {@code /v1/health/summary}
+ * @param node the node with its services and checks, or an empty value if it is not in the catalog
+ * @param changes the latest health history entries of the node, newest first
+ */
+record NodeDiagnosis(
+        String name, JsonNode summary, JsonNode node, JsonNode changes, HealthFormatter formatter)
+        implements Diagnosis {
+    /** Returns whether the node is in the catalog or, after it has left, in a problem. */
+    boolean exists() {
+        return !node.isEmpty() || !problems().isEmpty();
+    }
+
+    /** Returns the state of the most severe problem that involves the node. */
+    @Override
+    public String state() {
+        List<JsonNode> problems = problems();
+        if (!problems.isEmpty()) {
+            return problems.getFirst().path("State").asText();
+        }
+        return exists() && summary.path("Complete").asBoolean() ? "healthy" : "unknown";
+    }
+
+    @Override
+    public List<Line> lines() {
+        var lines = new ArrayList<Line>();
+        for (JsonNode problem : problems()) {
+            if (!lines.isEmpty()) {
+                lines.add(Line.EMPTY);
+            }
+            lines.addAll(formatter.problem(problem));
+        }
+        if (lines.isEmpty()) {
+            lines.add(withoutProblems());
+        }
+        changes.forEach(
+                change -> lines.add(Line.indented("recent change: " + formatter.change(change))));
+        return lines;
+    }
+
+    private Line withoutProblems() {
+        if (!exists()) {
+            return new Line(state(), "Node " + name + " was not found", "");
+        }
+        if (!summary.path("Complete").asBoolean()) {
+            return new Line(
+                    state(),
+                    "Node " + name + " has no visible problem",
+                    ": your token may lack permission to read all of its data");
+        }
+        return new Line(
+                state(),
+                "Node " + name + " is healthy",
+                ": %s, %s"
+                        .formatted(
+                                HealthFormatter.count(node.path("Services").size(), "instance"),
+                                HealthFormatter.count(node.path("Checks").size(), "check")));
+    }
+
+    @Override
+    public ObjectNode toJson() {
+        ObjectNode json = Json.mapper().createObjectNode().put("Node", name);
+        json.putArray("Problems").addAll(problems());
+        return json.set("Changes", changes);
+    }
+
+    private List<JsonNode> problems() {
+        return summary.path("Problems").valueStream().filter(this::involvesNode).toList();
+    }
+
+    private boolean involvesNode(JsonNode problem) {
+        String subjectName = problem.path("Name").asText();
+        boolean isSubject =
+                problem.path("Subject").asText().equals("service")
+                        // A problem lists only its first few causes, so also search the node.
+                        ? hasFailingCheckOf(subjectName)
+                        : subjectName.equalsIgnoreCase(name);
+        return isSubject
+                || problem.path("Causes")
+                        .valueStream()
+                        .anyMatch(cause -> cause.path("Node").asText().equalsIgnoreCase(name));
+    }
+
+    private boolean hasFailingCheckOf(String service) {
+        return !service.isEmpty()
+                && node.path("Checks")
+                        .valueStream()
+                        .filter(check ->
+                                check.path("ServiceName").asText().equalsIgnoreCase(service))
+                        .anyMatch(check ->
+                                !check.path("Status").asText().equals(HealthCheck.PASSING));
+    }
+}
