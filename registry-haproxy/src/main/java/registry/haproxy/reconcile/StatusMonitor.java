@@ -83,7 +83,7 @@ final class StatusMonitor implements AutoCloseable {
         List<String> outages = new ArrayList<>(Stream.ofNullable(pass.outage()).toList());
         if (pass.worker() != null) {
             try (Session session = haproxy.connect()) {
-                errorRates.sample(session, now);
+                errorRates.sample(session, now, clock.now());
                 checkCertificates(pass, session, now);
                 outages.addAll(connectionProblems(session));
             } catch (IOException e) {

@@ -48,9 +48,10 @@ public final class ErrorRateTracker {
     /**
      * Samples HAProxy's counters. Call this about once a second.
      *
-     * @param now the current time in nanoseconds
+     * @param now the monotonic time in nanoseconds
+     * @param wallTime the wall-clock time that corresponds to {@code now}
      */
-    public void sample(RuntimeApi.Session session, long now) throws IOException {
+    public void sample(RuntimeApi.Session session, long now, Instant wallTime) throws IOException {
         // Skip servers in maintenance, which include the many unused slots.
         String arguments = "-1 " + (BACKENDS | SERVERS) + " -1 no-maint";
         for (Map<String, String> row : Statistics.rows(session, arguments)) {
@@ -77,10 +78,10 @@ public final class ErrorRateTracker {
                 .forEach(rows ->
                         rows.values().removeIf(window -> window.getLast().timeNanos() != now));
         episodes.keySet().removeIf(backend -> failedPercent(backend) == 0);
-        samples.keySet().forEach(backend -> updateEpisode(backend, now));
+        samples.keySet().forEach(backend -> updateEpisode(backend, now, wallTime));
     }
 
-    private void updateEpisode(String backend, long now) {
+    private void updateEpisode(String backend, long now, Instant wallTime) {
         int percent = failedPercent(backend);
         Episode current = episodes.get(backend);
         boolean isOutage = percent >= OUTAGE_PERCENT;
@@ -94,7 +95,7 @@ public final class ErrorRateTracker {
                             .mapToLong(Sample::timeNanos)
                             .findFirst()
                             .orElse(now - WINDOW_NANOS);
-            episodes.put(backend, new Episode(Instant.now().minusNanos(now - start), isOutage));
+            episodes.put(backend, new Episode(wallTime.minusNanos(now - start), isOutage));
         } else if (current != null) {
             episodes.put(backend, new Episode(current.start(), isOutage));
         }

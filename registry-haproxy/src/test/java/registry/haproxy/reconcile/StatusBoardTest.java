@@ -86,12 +86,11 @@ class StatusBoardTest {
     void roundsFailureRateDownAndKeepsItsStartTime(int failures, int percent) throws IOException {
         sampleCounters(0, "web,BACKEND,0,0,0");
         sampleCounters(4, "web,BACKEND,1000,1000," + failures);
-        var start = errorRates.failingSince("web");
         sampleCounters(5, "web,BACKEND,1000,1000," + failures);
 
         assertThat(errorRates.failedPercent("web")).isEqualTo(percent);
-        assertThat(start != null).isEqualTo(percent > 0);
-        assertThat(errorRates.failingSince("web")).isEqualTo(start);
+        assertThat(errorRates.failingSince("web"))
+                .isEqualTo(percent > 0 ? Instant.ofEpochSecond(4) : null);
     }
 
     @Test
@@ -124,7 +123,8 @@ class StatusBoardTest {
         String reply = "# pxname,svname,stot,req_tot,hrsp_5xx\n" + rows.replace(' ', '\n');
         errorRates.sample(
                 new RecordingRuntimeApi().reply("show stat -1 6 -1 no-maint", reply).connect(),
-                SECONDS.toNanos(seconds));
+                SECONDS.toNanos(seconds),
+                Instant.ofEpochSecond(seconds));
     }
 
     @Test
