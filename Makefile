@@ -24,8 +24,9 @@ STAMP := $(HOME_DIR)/.complete
 RUNTIME_DIR := target/with-runtime/registry
 RUNTIME_STAMP := $(RUNTIME_DIR)/.complete$(AOT)
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
+# DOCS_URL is the address of the documentation site, to which the web UI links by default.
 # Maven prints only compiler warnings and test summaries. See .mvn/maven.config.
-MVN := mvn -q -T1 $(COMMIT:%=-Dcommit=+%) $(MAVEN_ARGS)
+MVN := mvn -q -T1 $(COMMIT:%=-Dcommit=+%) $(DOCS_URL:%=-Ddocs.url=%) $(MAVEN_ARGS)
 # Suppresses the "Tests are skipped" messages.
 NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
 STEP := python3 dev/test-step.py

@@ -45,6 +45,8 @@
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
     <!-- "+" followed by the commit ID. The Makefile sets this property. -->
     <commit/>
+    <!-- The default of ui_config.docs_url. The Makefile sets this property from DOCS_URL. -->
+    <docs.url/>
     <error-prone.version>2.52.0</error-prone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
     <jackson.version>2.23.0</jackson.version>

@@ -93,6 +93,7 @@
       <resource>
         <directory>src/main/resources</directory>
         <excludes>
+          <exclude>**/docs-url.txt</exclude>
           <exclude>**/version.txt</exclude>
         </excludes>
       </resource>
@@ -100,6 +101,7 @@
         <directory>src/main/resources</directory>
         <filtering>true</filtering>
         <includes>
+          <include>**/docs-url.txt</include>
           <include>**/version.txt</include>
         </includes>
       </resource>

@@ -58,7 +58,10 @@ public final class Browser implements AutoCloseable {
             """;
 
     private final Path profile;
+
+    /** The browser's process, or null if this is an additional tab. */
     private final Process process;
+
     private final WebSocket socket;
     private final AtomicInteger lastCallId = new AtomicInteger();
     private final Map<Integer, CompletableFuture<JsonNode>> pendingCalls =
@@ -110,10 +113,35 @@ public final class Browser implements AutoCloseable {
         // Chromium can open the DevTools port before it has created the first tab.
         String tabUrl =
                 await().atMost(TIMEOUT).until(() -> findTabUrl(http, list), url -> !url.isEmpty());
-        socket =
-                http.newWebSocketBuilder()
-                        .buildAsync(URI.create(tabUrl), new MessageListener())
-                        .join();
+        socket = connect(tabUrl);
+        enableEvents();
+    }
+
+    private Browser(Path profile, String tabId) throws IOException {
+        this.profile = profile;
+        process = null;
+        String port = Files.readAllLines(profile.resolve("DevToolsActivePort")).getFirst();
+        socket = connect("ws://127.0.0.1:" + port + "/devtools/page/" + tabId);
+        enableEvents();
+    }
+
+    /**
+     * Opens an empty tab in a new window, so that both tabs are visible. Closing the result closes
+     * only that tab.
+     */
+    public Browser newTab() throws IOException {
+        JsonNode tab = call("Target.createTarget", Map.of("url", "about:blank", "newWindow", true));
+        return new Browser(profile, tab.path("targetId").asText());
+    }
+
+    private WebSocket connect(String tabUrl) {
+        return HttpClient.newHttpClient()
+                .newWebSocketBuilder()
+                .buildAsync(URI.create(tabUrl), new MessageListener())
+                .join();
+    }
+
+    private void enableEvents() {
         for (String domain : List.of("Runtime", "Log", "Page")) {
             call(domain + ".enable", Map.of());
         }
@@ -263,11 +291,16 @@ public final class Browser implements AutoCloseable {
         call("Input.dispatchKeyEvent", Map.of("type", "keyDown", "commands", List.of("paste")));
     }
 
-    /** Fails if the page has raised an error since the last call. */
-    public void assertNoErrors() {
+    /** Returns the errors that the page has raised since the last call. */
+    public List<String> takeErrors() {
         List<String> raised = List.copyOf(errors);
         errors.clear();
-        assertThat(raised).isEmpty();
+        return raised;
+    }
+
+    /** Fails if the page has raised an error since the last call. */
+    public void assertNoErrors() {
+        assertThat(takeErrors()).isEmpty();
     }
 
     /**
@@ -352,6 +385,11 @@ public final class Browser implements AutoCloseable {
 
     @Override
     public void close() throws InterruptedException, IOException {
+        if (process == null) {
+            call("Page.close", Map.of());
+            socket.abort();
+            return;
+        }
         socket.abort();
         process.destroy();
         if (!process.waitFor(TIMEOUT.toSeconds(), SECONDS)) {

@@ -146,6 +146,10 @@ final class DatacentersIT {
                     })()\
                     """);
             browser.awaitText("main", "page");
+            try (Browser tab = browser.newTab()) {
+                tab.open(browser.value("document.querySelector('[aria-current]').href").asText());
+                tab.awaitText("main", "page");
+            }
         }
     }
 

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -107,6 +108,35 @@ final class UiAclIT {
         browser.click("button", "Continue without signing in");
         browser.awaitText("h1", "Cluster health is unknown");
         browser.awaitText(".notice", "You are not signed in");
+    }
+
+    @Test
+    void sharesSignInAndSignOutBetweenTabs() throws Exception {
+        String ui = "http://" + agent.http() + "/ui/";
+        open(MANAGEMENT_TOKEN, "#/");
+        browser.awaitText(".identity", "Initial Management Token");
+        try (Browser second = browser.newTab();
+                Browser unloaded = browser.newTab()) {
+            for (Browser tab : List.of(second, unloaded)) {
+                tab.open(ui + "#/services");
+                tab.awaitText(".name-cell", "payment");
+            }
+            assertThat(second.value("JSON.stringify(localStorage) + document.cookie").asText())
+                    .isEqualTo("{}");
+            // This tab keeps its session storage, but runs no script during the sign-out.
+            unloaded.open("http://" + agent.http() + "/v1/status/leader");
+            unloaded.awaitTrue("document.querySelector('header') === null");
+
+            second.click("button", "Sign out");
+            browser.awaitText("h1", "Sign in");
+            unloaded.open(ui + "#/services");
+            unloaded.awaitText("h1", "Sign in");
+
+            second.fill("[name=token]", MANAGEMENT_TOKEN);
+            second.value("document.querySelector('form').requestSubmit()");
+            browser.awaitText("h1", "payment is down");
+            second.assertNoErrors();
+        }
     }
 
     @Test
@@ -339,7 +369,7 @@ final class UiAclIT {
      */
     private static void open(String secret, String fragment) {
         browser.value(
-                "sessionStorage.clear(); sessionStorage.setItem('X-Consul-Token', '%s')"
+                "localStorage.clear(); sessionStorage.clear(); sessionStorage.setItem('token /', '%s')"
                         .formatted(secret));
         String query = "?load=" + ++pageLoads;
         browser.open("http://" + agent.http() + "/ui/" + query + fragment);

@@ -134,6 +134,7 @@ final class UiIT {
         browser.tabTo("button.primary");
         browser.press("Enter");
         browser.awaitTrue("document.querySelector('button.primary').disabled");
+        browser.awaitText(".copyable", "-flags=7");
         assertThat(get("/v1/kv/config?recurse")).contains("\"Flags\":7", base64("1009ä"));
         browser.awaitText(".field-hint", "6 bytes");
         browser.click("button", "Delete key");
@@ -285,12 +286,26 @@ final class UiIT {
     }
 
     @Test
-    void showsPathOfInstalledDocumentationWithoutDocsUrl() {
+    void showsNoDocumentationLinkWithoutDocsUrl() {
         open("#/sessions");
         browser.awaitText("h1", "Sessions");
-        browser.click(".docs button", "Documentation");
-        browser.awaitText("dialog code", "/usr/share/doc/registry-agent/docs/concepts/sessions.md");
+
+        assertThat(browser.texts("a, button")).isNotEmpty().noneMatch(text -> text.contains("Doc"));
+    }
+
+    @Test
+    void offersMaintenanceOnlyWhereItWorks() throws Exception {
+        open("#/nodes/n1");
+        browser.awaitTexts(".page-header button", "Enable maintenance…");
+        registerExternal("other", List.of());
+        open("#/nodes/other");
+        browser.awaitTexts(".page-header button", "Remove node…");
+
+        setNodeStatus("other", "passing");
+        browser.click("button", "Show command to enable maintenance…");
+        browser.awaitTexts("dialog code", "registry maint -enable");
         browser.click("dialog button", "Close");
+        deregister("other");
     }
 
     /**

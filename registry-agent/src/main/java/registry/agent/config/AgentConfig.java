@@ -200,7 +200,8 @@ public record AgentConfig(
      * The settings of the web UI.
      *
      * @param dashboard the URL template for the dashboard of a service, or an empty string
-     * @param docsUrl the base URL of the documentation site, or an empty string
+     * @param docsUrl the base URL of the documentation site, or an empty string for the default of
+     *     the build
      */
     public record Ui(boolean enabled, boolean readOnly, String dashboard, String docsUrl) {}
 

@@ -1,8 +1,9 @@
 // The entry point: selects the page for the current route, subscribes to its data and renders it.
-import {html, render} from './vendor/preact.js';
+import {render} from './vendor/preact.js';
 import {config} from './lib/config.js';
 import {sanitize} from './lib/format.js';
-import {IDENTITY_PATHS} from './lib/identity.js';
+import {html} from './lib/html.js';
+import {IDENTITY_PATHS, shareSignIn} from './lib/identity.js';
 import {installShortcuts} from './lib/keyboard.js';
 import {criticalProblemCount} from './lib/problems.js';
 import {currentRoute, onNavigation} from './lib/router.js';
@@ -111,5 +112,6 @@ onChange(() => {
 });
 onNavigation(renderApp);
 installShortcuts(NAVIGATION);
+shareSignIn();
 setInterval(renderApp, CLOCK_INTERVAL_MILLIS);
 renderApp();

@@ -87,8 +87,14 @@ record UiDocument(byte[] html, String etag, String contentSecurityPolicy) {
                                 "domain", config.dns().domain(),
                                 "readOnly", config.ui().readOnly(),
                                 "dashboard", config.ui().dashboard(),
-                                "docsUrl", config.ui().docsUrl()));
+                                "docsUrl", docsUrl(config)));
         return new String(json, UTF_8).replace("&", "&amp;").replace("\"", "&quot;");
+    }
+
+    /** Returns the configured documentation URL, or else the build property {@code docs.url}. */
+    private static String docsUrl(AgentConfig config) {
+        String configured = config.ui().docsUrl();
+        return configured.isEmpty() ? resource("docs-url.txt").strip() : configured;
     }
 
     /** Appends a module after the modules that it imports, unless it has already been visited. */

@@ -1,9 +1,10 @@
 // The form fields of tokens, policies and roles. Each component gets the object as `draft`, and
 // calls `update` with the fields that the user changes.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
 import {POLICY, ROLE} from '../lib/acl.js';
 import {config} from '../lib/config.js';
 import {withLineEndingsOf} from '../lib/encoding.js';
+import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {query} from '../lib/store.js';
 import {CodeInput, Field, ListInput, TextInput} from './form.js';

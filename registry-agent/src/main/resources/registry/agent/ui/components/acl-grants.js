@@ -1,6 +1,6 @@
 // Shows the permissions of a token or role.
-import {html} from '../vendor/preact.js';
 import {MANAGEMENT_POLICY_ID} from '../lib/acl.js';
+import {html} from '../lib/html.js';
 import {Name} from './text.js';
 
 const inDatacenters = datacenters => datacenters?.length > 0 ? ` in ${datacenters.join(', ')}` : '';

@@ -1,6 +1,7 @@
 // Buttons that change the cluster after a confirmation.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
 import {config} from '../lib/config.js';
+import {html} from '../lib/html.js';
 import {Copyable} from './copy.js';
 import {Dialog} from './dialog.js';
 import {Field, TextInput, useSubmit} from './form.js';
@@ -19,25 +20,27 @@ import {Name} from './text.js';
  * @param {boolean} [props.asksForReason]
  * @param {string} [props.confirmation] text that the user must type to confirm
  * @param {string} [props.node] the node whose agent must make the change. Unless that agent serves
- *     the UI, the dialog only shows the command to run there.
+ *     the UI, the button only shows the command to run there, and its label says so.
  */
 export function Action(props) {
     const [open, setOpen] = useState(false);
     const close = () => setOpen(false);
+    const isRemote = props.node !== undefined && props.node !== config.node;
+    const title = isRemote ? `Show command to ${props.label.toLowerCase()}` : props.label;
     return !config.readOnly && html`
         <button type="button" class=${props.destructive ? 'destructive' : null}
-            onClick=${() => setOpen(true)}>${props.label}…</button>
+            onClick=${() => setOpen(true)}>${title}…</button>
         ${open && html`
-            <${Dialog} title=${props.label} onClose=${close}>
-                <${ActionForm} ...${props} onClose=${close}/>
+            <${Dialog} title=${title} onClose=${close}>
+                <${ActionForm} ...${props} isRemote=${isRemote} onClose=${close}/>
             <//>`}`;
 }
 
 function ActionForm(props) {
-    const {label, run, command, destructive, asksForReason, confirmation, node, onClose} = props;
+    const {label, run, command, destructive, asksForReason, confirmation, node} = props;
+    const {isRemote, onClose} = props;
     const [reason, setReason] = useState('');
     const [typed, setTyped] = useState('');
-    const isRemote = node !== undefined && node !== config.node;
     const canRun = !isRemote && (confirmation === undefined || typed === confirmation);
     const {submit, error} = useSubmit(async () => {
         if (canRun) {

@@ -1,9 +1,10 @@
 // The list of recent health changes.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
 import {firstLine, formatDuration, nameList, plural} from '../lib/format.js';
 import {
     changeTerms, describeChange, groupChanges, isElection, isNodeJoin, isRegistrationChange,
 } from '../lib/history.js';
+import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';
 import {SERF_HEALTH, urgency} from '../lib/status.js';

@@ -1,8 +1,8 @@
 // Health checks, and the actions that affect them.
-import {html} from '../vendor/preact.js';
 import {request, url} from '../lib/api.js';
 import {curlCommand, formatTime, longText, sanitize, shellQuote} from '../lib/format.js';
-import {checkOutput, checkStatus, urgency} from '../lib/status.js';
+import {html} from '../lib/html.js';
+import {checkOutput, checkStatus, SERF_HEALTH, SERVERS_SERVICE, urgency} from '../lib/status.js';
 import {Action} from './action.js';
 import {Section} from './page.js';
 import {Status} from './status.js';
@@ -62,6 +62,10 @@ function RunCheck({check}) {
 
 /** Enables or disables maintenance mode for an instance or, without `instanceId`, for a node. */
 export function MaintenanceAction({node, instanceId, checks}) {
+    // Only an agent can enable maintenance mode, and only for its node or for its own services.
+    if (!checks.some(check => check.CheckID === SERF_HEALTH) || instanceId === SERVERS_SERVICE) {
+        return null;
+    }
     const checkId = instanceId ? `_service_maintenance:${instanceId}` : '_node_maintenance';
     const enable = !checks.some(check => check.CheckID === checkId);
     const path =

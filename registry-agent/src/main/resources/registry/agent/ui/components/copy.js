@@ -1,6 +1,7 @@
 // Text with a button that copies it to the clipboard.
-import {html, useEffect, useRef, useState} from '../vendor/preact.js';
+import {useEffect, useRef, useState} from '../vendor/preact.js';
 import {sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 
 const FEEDBACK_MILLIS = 2_000;
 

@@ -1,4 +1,5 @@
-import {html, useLayoutEffect, useRef} from '../vendor/preact.js';
+import {useLayoutEffect, useRef} from '../vendor/preact.js';
+import {html} from '../lib/html.js';
 
 /** A modal dialog that is open for as long as it is rendered. */
 export function Dialog({title, onClose, children}) {

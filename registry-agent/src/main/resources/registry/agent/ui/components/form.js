@@ -1,5 +1,6 @@
 // Form controls.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
+import {html} from '../lib/html.js';
 
 /** A labeled control. The child is the input element. */
 export const Field = ({label, hint, children}) => html`

@@ -1,6 +1,6 @@
 // The table of a service's instances, or of the instances on a node.
-import {html} from '../vendor/preact.js';
 import {firstLine, formatAddress} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {matches, metaTerms, tagTerms} from '../lib/search.js';
 import {checkOutput, checkStatus, combinedStatus} from '../lib/status.js';

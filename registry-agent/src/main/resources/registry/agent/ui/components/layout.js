@@ -1,13 +1,15 @@
 // The parts that surround every page: top bar, banners and footer.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
 import {config, selectDatacenter} from '../lib/config.js';
 import {formatTime, sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {areAclsEnabled, currentToken, isSignedIn, signOut, tokenName} from '../lib/identity.js';
 import {
     cancelNavigation, confirmNavigation, isNavigationBlocked, setSearch,
 } from '../lib/router.js';
 import {
-    healthSummary, isPaused, lastLeaderContact, query, staleDataError, togglePause,
+    hasNoLeader, healthSummary, isPaused, isStale, lastLeaderContact, query, staleDataError,
+    togglePause,
 } from '../lib/store.js';
 import {Dialog} from './dialog.js';
 import {DocsLink} from './docs.js';
@@ -41,29 +43,31 @@ export const Layout = ({route, criticalCount, showsSummary, children}) => html`
             value=${route.search} onInput=${event => setSearch(event.target.value)}/>
         <${Identity}/>
     </header>
-    <main>
+    <main class=${isStale() ? 'stale' : null}>
         <${StaleDataBanner} showsSummary=${showsSummary}/>
         ${children}
-        <p class="visually-hidden" role="status">${sanitize(healthSummary()?.Message)}</p>
+        <${HealthAnnouncement}/>
     </main>
     <footer>
         <${ConnectionState}/>
         <span>Agent <${Name} text=${config.node}/></span>
-        ${currentToken() && html`
-            <span class="phone-only">
-                Signed in as <${Name} text=${tokenName(currentToken())}/>
-            </span>`}
+        <${PhoneIdentity}/>
         <${Shortcuts}/>
         <${DocsLink}/>
     </footer>
     ${isNavigationBlocked() && html`<${UnsavedChangesDialog}/>`}`;
 
 function DatacenterPicker() {
-    const datacenters = query(DATACENTERS).data ?? [];
+    // List the selected datacenter even if it is no longer known, so that the user can leave it.
+    const datacenters = [...new Set([...(query(DATACENTERS).data ?? []), config.datacenter])];
     if (datacenters.length < 2) {
-        return html`<span class="tag datacenter">${config.datacenter}</span>`;
+        return html`<span class="tag datacenter"><${Name} text=${config.datacenter}/></span>`;
     }
-    const select = ({target}) => selectDatacenter(target.selectedIndex > 0 ? target.value : '');
+    const select = ({target}) => {
+        selectDatacenter(target.value);
+        // The user can cancel the navigation to keep unsaved changes.
+        target.value = config.datacenter;
+    };
     return html`
         <select class="datacenter" aria-label="Datacenter" value=${config.datacenter}
             onChange=${select}>
@@ -99,7 +103,11 @@ function Identity() {
         </div>`;
 }
 
-const hasNoLeader = () => healthSummary()?.Leader === false;
+const PhoneIdentity = () => currentToken() && html`
+    <span class="phone-only">Signed in as <${Name} text=${tokenName(currentToken())}/></span>`;
+
+const HealthAnnouncement = () =>
+    html`<p class="visually-hidden" role="status">${sanitize(healthSummary()?.Message)}</p>`;
 
 /** Warns that the data is stale. `showsSummary` is true if the page already shows the cause. */
 function StaleDataBanner({showsSummary}) {
@@ -120,13 +128,15 @@ function StaleDataBanner({showsSummary}) {
 }
 
 function ConnectionState() {
-    let state = hasNoLeader() || staleDataError() ? 'Stale' : 'Live';
+    let state = isStale() ? 'Stale' : 'Live';
     if (isPaused()) {
         state = 'Paused';
     }
     return html`
-        <button type="button" class="plain connection ${state.toLowerCase()}" onClick=${togglePause}
-            title=${isPaused() ? 'Resume live updates' : 'Pause live updates'}>${state}</button>`;
+        <span class="connection ${state === 'Live' ? 'passing' : 'warning'}">${state}</span>
+        <button type="button" class="plain" onClick=${togglePause}>
+            ${isPaused() ? 'Resume updates' : 'Pause updates'}
+        </button>`;
 }
 
 const SHORTCUTS = [

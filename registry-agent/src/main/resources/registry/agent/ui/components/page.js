@@ -1,15 +1,18 @@
 // The building blocks of a page: header, sections, notices and loading states.
-import {html} from '../vendor/preact.js';
 import {sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {areAclsEnabled, isSignedIn} from '../lib/identity.js';
 import {usePermission} from '../lib/permissions.js';
 import {DocsLink} from './docs.js';
 import {Status} from './status.js';
 import {Name} from './text.js';
 
-/** The heading of a page. The children are the page's actions. */
-export const PageHeader = ({title, status, subtitle, breadcrumbs, docs, children}) => html`
-    <div class="page-header">
+/**
+ * The heading of a page. The children are the page's actions. With `current`, the status keeps its
+ * color while the rest of the page is stale.
+ */
+export const PageHeader = ({title, status, current, subtitle, breadcrumbs, docs, children}) => html`
+    <div class="page-header ${current ? 'current' : ''}">
         <div>
             ${breadcrumbs && html`
                 <nav class="breadcrumbs" aria-label="Breadcrumbs">

@@ -1,6 +1,6 @@
 // A problem of the health summary, with its causes, its effects and the suggested remediation.
-import {html} from '../vendor/preact.js';
 import {firstLine, formatTime, plural, sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {instanceHref, nodeHref, serviceHref} from '../lib/router.js';
 import {checkStatus, problemStatus, SERF_HEALTH} from '../lib/status.js';
 import {Copyable} from './copy.js';

@@ -1,7 +1,7 @@
 // Status indicators. Each status has its own shape, so that it does not depend on color alone.
-import {html} from '../vendor/preact.js';
 import {url} from '../lib/api.js';
 import {capitalize, formatNumber} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {STATUSES} from '../lib/status.js';
 
 function shapeOf(status) {

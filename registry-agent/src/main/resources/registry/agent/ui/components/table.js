@@ -1,6 +1,7 @@
 // Sortable tables and long lists. Both render more rows as the user scrolls.
-import {html, useEffect, useMemo, useRef, useState} from '../vendor/preact.js';
+import {useEffect, useMemo, useRef, useState} from '../vendor/preact.js';
 import {formatNumber} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {urgency} from '../lib/status.js';
 import {Empty} from './page.js';
 import {Status} from './status.js';
@@ -67,19 +68,23 @@ export function List({items, children}) {
         </ul>`;
 }
 
+const Row = ({row, columns}) => html`
+    <tr>
+        ${columns.map(column => html`
+            <td class=${column.class} data-label=${column.labelOnPhone ? column.label : null}>
+                ${column.cell(row)}
+            </td>`)}
+    </tr>`;
+
 /** A group of rows. To save memory, a full group renders no rows while far from the viewport. */
 function Chunk({rows, columns, rowKey}) {
     const body = useRef();
     const [isNear, setNear] = useState(true);
     useProximity(body, '2000px', setNear, []);
-    const cell = (row, column) => html`
-        <td class=${column.class} data-label=${column.labelOnPhone ? column.label : null}>
-            ${column.cell(row)}
-        </td>`;
     return html`
         <tbody ref=${body} class=${rows.length === CHUNK_SIZE ? 'full' : null}>
             ${(isNear || rows.length < CHUNK_SIZE) && rows.map(row => html`
-                <tr key=${rowKey(row)}>${columns.map(column => cell(row, column))}</tr>`)}
+                <${Row} key=${rowKey(row)} row=${row} columns=${columns}/>`)}
         </tbody>`;
 }
 

@@ -1,6 +1,6 @@
 // Inline elements: names, links, tags and times.
-import {html} from '../vendor/preact.js';
 import {formatDuration, formatFullTime, formatTime, isKnownTime, sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {nodeHref, serviceHref} from '../lib/router.js';
 
 /** Untrusted text, isolated so that it cannot change the direction of the text around it. */

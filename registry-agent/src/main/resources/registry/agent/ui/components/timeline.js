@@ -1,7 +1,8 @@
 // A chart of health over time, with one lane for each instance, node or check.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
 import {DAY, formatDuration, formatTick, formatTime, HOUR, MINUTE} from '../lib/format.js';
 import {isElection, statusPeriods} from '../lib/history.js';
+import {html} from '../lib/html.js';
 import {mostUrgent, urgency} from '../lib/status.js';
 import {Section} from './page.js';
 import {Name} from './text.js';

@@ -1,7 +1,8 @@
 // The traffic view: how each HAProxy routes requests to the instances of a service.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
 import {formatAddress, formatTime, plural, sanitize} from '../lib/format.js';
 import {backendStatus, haproxyReports, isUnavailable} from '../lib/haproxy-reports.js';
+import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {combinedStatus, urgency} from '../lib/status.js';
 import {DocsLink} from './docs.js';

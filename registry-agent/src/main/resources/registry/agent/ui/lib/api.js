@@ -1,11 +1,9 @@
 // Requests to the agent's HTTP API.
-import {remoteDatacenter} from './config.js';
+import {baseUrl, remoteDatacenter} from './config.js';
+import {storedToken} from './token.js';
 
 const TOKEN_HEADER = 'X-Consul-Token';
 const REQUEST_TIMEOUT_MILLIS = 8_000;
-
-/** The agent's base URL. It includes the path prefix of a reverse proxy, if there is one. */
-const baseUrl = new URL('../', location.href.replace(/[?#].*/, ''));
 
 /** Template tag that percent-encodes its values, for example: url`/v1/kv/${key}`. */
 export function url(strings, ...values) {
@@ -20,17 +18,6 @@ export const withParameter = (path, parameter) =>
 export function absoluteUrl(path) {
     const target = remoteDatacenter ? withParameter(path, url`dc=${remoteDatacenter}`) : path;
     return new URL(target.slice(1), baseUrl);
-}
-
-/** Returns the signed-in token's secret, or an empty string. It is kept until the tab closes. */
-export const storedToken = () => sessionStorage.getItem(TOKEN_HEADER) ?? '';
-
-export function storeToken(secret) {
-    if (secret) {
-        sessionStorage.setItem(TOKEN_HEADER, secret);
-    } else {
-        sessionStorage.removeItem(TOKEN_HEADER);
-    }
 }
 
 /** Returns whether ACLs removed items from a response. */

@@ -1,22 +1,27 @@
 // Settings of the agent that serves the UI, and the datacenter that the user has selected.
 
-const DATACENTER_KEY = 'datacenter';
+const settings = JSON.parse(document.querySelector('meta[name=agent]').content);
+
+/** The agent's base URL. It includes the path prefix of a reverse proxy, if there is one. */
+export const baseUrl = new URL('../', location.href.replace(/[?#].*/, ''));
+
+// The datacenter is part of the URL, so that a link opens the same datacenter in a new tab.
+const selected = new URLSearchParams(location.search).get('dc') ?? '';
 
 /** The selected datacenter if it is not the agent's own, and otherwise an empty string. */
-export const remoteDatacenter = sessionStorage.getItem(DATACENTER_KEY) ?? '';
+export const remoteDatacenter = selected === settings.datacenter ? '' : selected;
 
 /**
  * @type {{datacenter: string, node: string, domain: string, readOnly: boolean,
  *     dashboard: string, docsUrl: string}}
  */
 export const config = {
-    ...JSON.parse(document.querySelector('meta[name=agent]').content),
+    ...settings,
     // A remote datacenter is read-only, because agent endpoints ignore the dc parameter.
     ...(remoteDatacenter && {datacenter: remoteDatacenter, readOnly: true}),
 };
 
-/** Switches this tab to a datacenter. An empty name selects the agent's own. */
-export function selectDatacenter(name) {
-    sessionStorage.setItem(DATACENTER_KEY, name);
-    location.reload();
+/** Loads the current page for another datacenter. */
+export function selectDatacenter(dc) {
+    location.search = new URLSearchParams({dc});
 }

@@ -1,7 +1,9 @@
 // The signed-in ACL token.
-import {getJson, storedToken, storeToken} from './api.js';
+import {getJson} from './api.js';
 import {config} from './config.js';
+import {isEditing} from './router.js';
 import {healthSummary, query, reset} from './store.js';
+import {connectTabs, offerToken, removeTokenFromAllTabs, storedToken, storeToken} from './token.js';
 
 const TOKEN_SELF = '/v1/acl/token/self?stale';
 
@@ -46,11 +48,29 @@ export async function signIn(secret) {
                 + 'Enter the secret ID, not the accessor ID.')
             : error;
     }
+    switchToken(secret);
+    offerToken();
+}
+
+/** Signs out in all tabs. */
+export function signOut() {
+    removeTokenFromAllTabs();
+    reset();
+}
+
+/** Changes the token of this tab only. An empty secret selects the anonymous token. */
+export function switchToken(secret) {
     storeToken(secret);
     reset();
 }
 
-export function signOut() {
-    storeToken('');
-    reset();
+/** Makes this tab use the token of another tab while it has no valid token of its own. */
+export function shareSignIn() {
+    const onOffer = secret => {
+        // Switching the token reloads the page's data, which would discard unsaved changes.
+        if ((!isSignedIn() || isTokenInvalid()) && secret !== storedToken() && !isEditing()) {
+            switchToken(secret);
+        }
+    };
+    connectTabs({onOffer, onSignOut: reset});
 }

@@ -1,8 +1,9 @@
 // Checks the permissions of the current token.
 import {useEffect, useState} from '../vendor/preact.js';
-import {request, storedToken} from './api.js';
+import {request} from './api.js';
 import {areAclsDisabled, currentToken} from './identity.js';
 import {healthSummary} from './store.js';
+import {storedToken} from './token.js';
 
 /**
  * Returns whether the current token has a permission, or undefined while that is not known.

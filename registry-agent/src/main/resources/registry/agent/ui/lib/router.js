@@ -66,6 +66,8 @@ export function useUnsavedChanges(unsaved) {
     }, [unsaved]);
 }
 
+export const isEditing = () => hasUnsavedChanges;
+
 export const isNavigationBlocked = () =>
     hasUnsavedChanges && pathOf(location.hash) !== pathOf(displayedHash);
 

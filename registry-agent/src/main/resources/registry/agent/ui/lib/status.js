@@ -3,6 +3,9 @@
 /** The ID of the check that reports whether a node's agent is reachable. */
 export const SERF_HEALTH = 'serfHealth';
 
+/** The service that lists the servers. The totals on the Overview do not include it. */
+export const SERVERS_SERVICE = 'consul';
+
 /** The statuses in sort order. Failures come before maintenance, because maintenance is planned. */
 export const STATUSES = ['critical', 'warning', 'maintenance', 'unknown', 'passing'];
 

@@ -1,13 +1,14 @@
 // Fetches the API responses that the current page needs, and keeps them up to date.
 //
 // A browser allows only six connections per host for all of its tabs, so the UI cannot run one
-// blocking query per resource. Instead, one loop does the following:
+// blocking query per resource. Instead, one loop repeats these steps:
 //
 // 1. Wait, with a blocking query, until the index of the catalog, KV store or sessions changes.
-// 2. Fetch the health summary.
-// 3. Fetch each watched path whose index has changed.
+// 2. Fetch each watched path whose index has changed.
 //
-// Paths that those indexes do not cover are polled. A hidden or paused tab sends no requests.
+// Paths that those indexes do not cover are polled. The health summary has its own loop, because it
+// must report a lost quorum while other requests still wait for a leader. A hidden or paused tab
+// sends no requests.
 import {getJson, isFiltered, request, withParameter, withTimeout} from './api.js';
 
 const POLL_INTERVAL_MILLIS = 5_000;
@@ -28,6 +29,7 @@ const results = new Map();
 /** The abort controller of each running poll loop, by path. */
 const pollLoops = new Map();
 
+let summaryLoop;
 let watchLoop;
 let watchedPaths = [];
 let polledPaths = [];
@@ -59,6 +61,12 @@ export const staleDataError = () =>
 
 export const isPaused = () => paused;
 
+/** Returns whether the summary reports no leader, or could not be fetched. */
+export const hasNoLeader = () => summary?.Leader === false;
+
+/** Returns whether the displayed states may be out of date. */
+export const isStale = () => paused || hasNoLeader() || staleDataError() !== undefined;
+
 /** Sets the function that is called after each change. */
 export function onChange(callback) {
     listener = callback;
@@ -77,8 +85,12 @@ export function subscribe(watched, polled) {
             results.delete(path);
         }
     }
-    if (watchedChanged || paused || !watchLoop) {
+    if (paused || !summaryLoop) {
         paused = false;
+        refresh();
+        return;
+    }
+    if (watchedChanged) {
         restartWatchLoop();
     }
     updatePollLoops();
@@ -90,8 +102,17 @@ export function togglePause() {
     listener();
 }
 
-/** Restarts the watch and poll loops, so that the polled paths are fetched immediately. */
+/** Restarts all loops, so that the summary and the polled paths are fetched immediately. */
 export function refresh() {
+    summaryLoop?.abort();
+    summaryLoop = new AbortController();
+    if (isActive()) {
+        pollSummary(summaryLoop.signal);
+    }
+    restartPathLoops();
+}
+
+function restartPathLoops() {
     pollLoops.forEach(loop => loop.abort());
     pollLoops.clear();
     updatePollLoops();
@@ -113,6 +134,9 @@ document.addEventListener('visibilitychange', refresh);
 const isActive = () => !document.hidden && !paused;
 
 const sleep = millis => new Promise(resolve => setTimeout(resolve, millis));
+
+/** Waits for the full second, so that the servers can compute one response for all open tabs. */
+const nextSecond = () => sleep(1_000 - Date.now() % 1_000);
 
 function updatePollLoops() {
     for (const [path, loop] of pollLoops) {
@@ -160,21 +184,18 @@ const highestIndex = () => Math.max(0, ...Object.values(indexes));
 async function watch(signal) {
     while (!signal.aborted) {
         const previousIndex = highestIndex();
-        const mustNotBlock = !summary || watchedPaths.some(isOutdated);
+        const mustNotBlock = watchedPaths.some(isOutdated);
         const nextIndexes = await fetchIndexes(mustNotBlock ? 0 : previousIndex, signal);
         if (signal.aborted) {
             return;
         }
         indexes = nextIndexes;
-        await fetchSummary(signal);
         for (const path of watchedPaths.filter(isOutdated)) {
             await fetchResult(path, signal);
         }
         const failed = previousIndex === 0 || watchedPaths.some(isOutdated);
         if (failed || highestIndex() !== previousIndex) {
-            // Update at most once per second, and on the full second, so that the servers can
-            // compute one response for all open tabs.
-            await sleep(1_000 - Date.now() % 1_000);
+            await nextSecond();
         }
     }
 }
@@ -183,12 +204,19 @@ async function watch(signal) {
 function fetchIndexes(minIndex, signal) {
     // Allow stale reads. While the cluster has a leader, max_stale rules out a response from a
     // server that has lost contact with the leader.
-    const consistency = summary?.Leader === false ? 'stale' : 'stale&max_stale=5s';
+    const consistency = hasNoLeader() ? 'stale' : 'stale&max_stale=5s';
     const path = `/v1/internal/ui/indexes?${consistency}&wait=2s&index=${minIndex}`;
     return getJson(path, {signal: withTimeout(signal)}).catch(() => ({}));
 }
 
 const messageOf = error => error.status ? error.message : AGENT_UNREACHABLE;
+
+async function pollSummary(signal) {
+    while (!signal.aborted) {
+        await fetchSummary(signal).catch(reportError);
+        await nextSecond();
+    }
+}
 
 async function fetchSummary(signal) {
     const next = await getJson('/v1/health/summary', {signal: withTimeout(signal)})
@@ -202,6 +230,9 @@ async function fetchSummary(signal) {
     summary = hasCatalogData ? next : {...previous, ...next, Problems: previous?.Problems ?? []};
     if (next.Leader) {
         leaderSeenAt = Date.now();
+    } else if (previous?.Leader !== false) {
+        // Replace the requests that are waiting for a leader with stale reads.
+        restartPathLoops();
     }
     problemsByName = new Map(
         summary.Problems.map(problem => [`${problem.Kind} ${problem.Name}`, problem]));
@@ -220,7 +251,7 @@ function summaryOfError(error) {
 async function fetchResult(path, signal) {
     const index = indexOf(path);
     // Without a leader, every server can still return its last known state.
-    const target = summary?.Leader === false ? withParameter(path, 'stale') : path;
+    const target = hasNoLeader() ? withParameter(path, 'stale') : path;
     let result;
     try {
         const response = await request('GET', target, {signal: withTimeout(signal)});

@@ -1,5 +1,5 @@
 // Creates, edits and deletes one ACL token, policy or role.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
 import {
     aclHref, aclKind, aclPath, ConflictError, editedFields, POLICY, ROLE, saveEdits, TOKEN,
     withEdits,
@@ -7,6 +7,7 @@ import {
 import {putJson, request} from '../lib/api.js';
 import {config} from '../lib/config.js';
 import {capitalize, formatTime} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {currentToken} from '../lib/identity.js';
 import {usePermission} from '../lib/permissions.js';
 import {navigate, useUnsavedChanges} from '../lib/router.js';

@@ -1,8 +1,8 @@
 // The lists of ACL tokens, policies and roles, and of recently denied requests.
-import {html} from '../vendor/preact.js';
 import {aclHref, aclKind, POLICY, ROLE, TOKEN} from '../lib/acl.js';
 import {config} from '../lib/config.js';
 import {capitalize, formatDuration, isKnownTime, sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {areAclsDisabled, currentToken, tokenName} from '../lib/identity.js';
 import {usePermission} from '../lib/permissions.js';
 import {matches} from '../lib/search.js';
@@ -31,7 +31,7 @@ const AclsDisabled = () => html`
     <${PageHeader} title="Access control"/>
     <${Empty}>
         <p>ACLs are disabled. Every client that can reach an agent can read and write all data.</p>
-        <${DocsLink} page="guides/enable-acls.md">Enable ACLs<//>
+        <${DocsLink} page="guides/enable-acls.md">How to enable ACLs<//>
     <//>`;
 
 function Acls(route) {

@@ -1,7 +1,7 @@
 // The Raft servers and the members of the gossip pool.
-import {html} from '../vendor/preact.js';
 import {remoteDatacenter} from '../lib/config.js';
 import {capitalize, formatAddress, plural, sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {query} from '../lib/store.js';
 import {DocsLink} from '../components/docs.js';
@@ -36,7 +36,7 @@ function HeapWarning() {
         <${Notice} status="warning">
             ${sanitize(agent.Config.NodeName)} uses ${percent}% of its heap. Servers reject new data
             when the heap is nearly full.${' '}
-            <${DocsLink} page="guides/sizing.md#set-the-heap-size">Set the heap size<//>
+            <${DocsLink} page="guides/sizing.md#set-the-heap-size">How to set the heap size<//>
         <//>`;
 }
 

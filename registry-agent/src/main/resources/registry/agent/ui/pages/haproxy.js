@@ -1,9 +1,9 @@
 // The status that each registry-haproxy process reports.
-import {html} from '../vendor/preact.js';
 import {formatTime, plural, sanitize, shellQuote} from '../lib/format.js';
 import {
     backendStatus, HAPROXY_REPORTS, haproxyReports, REPORT_PREFIX, reportStatus,
 } from '../lib/haproxy-reports.js';
+import {html} from '../lib/html.js';
 import {kvTransaction} from '../lib/kv.js';
 import {matches} from '../lib/search.js';
 import {problemStatus} from '../lib/status.js';
@@ -30,7 +30,7 @@ export const haproxyPage = {
 
 const NoReports = () => html`
     <p>No HAProxy has reported its status. Run registry-haproxy next to each HAProxy.</p>
-    <${DocsLink} page="guides/haproxy-setup.md">Set up HAProxy<//>`;
+    <${DocsLink} page="guides/haproxy-setup.md">How to set up HAProxy<//>`;
 
 function Report({report, search}) {
     const problem = problemOf('haproxy', report.node);

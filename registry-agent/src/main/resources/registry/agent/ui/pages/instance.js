@@ -1,7 +1,7 @@
 // One service instance: its checks, properties and history.
-import {html} from '../vendor/preact.js';
 import {formatAddress} from '../lib/format.js';
 import {isRegistrationChange} from '../lib/history.js';
+import {html} from '../lib/html.js';
 import {combinedStatus} from '../lib/status.js';
 import {query} from '../lib/store.js';
 import {RecentChanges} from '../components/change-list.js';

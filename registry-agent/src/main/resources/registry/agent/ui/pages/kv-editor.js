@@ -1,9 +1,10 @@
 // The editor for one key. It writes with check-and-set, so it never overwrites an unseen value.
-import {html, useEffect, useState} from '../vendor/preact.js';
+import {useEffect, useState} from '../vendor/preact.js';
 import {request, url} from '../lib/api.js';
 import {config} from '../lib/config.js';
 import {decodeBase64, decodeUtf8, encodeBase64, withLineEndingsOf} from '../lib/encoding.js';
 import {plural, sanitize, shellArgument, shellQuote} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {kvTransaction} from '../lib/kv.js';
 import {navigate, prefixHref, useUnsavedChanges} from '../lib/router.js';
 import {query} from '../lib/store.js';
@@ -95,8 +96,11 @@ function Editor({name, pair, stored, size}) {
     const value = text.length > MAX_INLINE_VALUE_LENGTH || /\n|^[-@]/.test(text)
         ? '@FILE'
         : shellQuote(text);
+    // A write without -flags would reset the flags. JSON.parse has rounded a very large value.
+    const flags = pair?.Flags && `-flags=${Number.isSafeInteger(pair.Flags) ? pair.Flags : 'FLAGS'}`;
     const command =
-        `registry kv put -cas -modify-index=${base.index} ${shellArgument(name)} ${value}`;
+        [`registry kv put -cas -modify-index=${base.index}`, flags, shellArgument(name), value]
+            .filter(Boolean).join(' ');
     return html`
         <form class="form card stack" onSubmit=${submit}>
             <${Field} label="Value"

@@ -1,8 +1,9 @@
 // The keys under a prefix.
-import {html, useEffect, useState} from '../vendor/preact.js';
+import {useEffect, useState} from '../vendor/preact.js';
 import {getJson, url} from '../lib/api.js';
 import {config} from '../lib/config.js';
 import {plural, shellArgument} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {kvTransaction} from '../lib/kv.js';
 import {keyHref, navigate, prefixHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';

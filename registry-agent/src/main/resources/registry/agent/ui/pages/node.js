@@ -1,7 +1,7 @@
 // One node: its checks, service instances and history.
-import {html} from '../vendor/preact.js';
 import {request, url} from '../lib/api.js';
 import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {combinedStatus, SERF_HEALTH} from '../lib/status.js';
 import {query} from '../lib/store.js';
 import {Action} from '../components/action.js';

@@ -1,6 +1,6 @@
 // The list of nodes.
-import {html} from '../vendor/preact.js';
 import {firstLine, sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {matches, metaTerms} from '../lib/search.js';
 import {problemStatus} from '../lib/status.js';
 import {problemOf, query} from '../lib/store.js';

@@ -1,7 +1,7 @@
 // The start page: cluster health, totals, current problems and recent changes.
-import {html} from '../vendor/preact.js';
 import {url} from '../lib/api.js';
 import {firstLine, formatNumber, plural, sanitize} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {groupProblems} from '../lib/problems.js';
 import {matches} from '../lib/search.js';
 import {mostUrgent, problemStatus} from '../lib/status.js';

@@ -1,9 +1,9 @@
 // One service: its instances, traffic and history.
-import {html} from '../vendor/preact.js';
 import {absoluteUrl, url} from '../lib/api.js';
-import {config} from '../lib/config.js';
+import {config, remoteDatacenter} from '../lib/config.js';
 import {curlCommand, plural, shellArgument} from '../lib/format.js';
 import {HAPROXY_REPORTS} from '../lib/haproxy-reports.js';
+import {html} from '../lib/html.js';
 import {combinedStatus, problemStatus} from '../lib/status.js';
 import {problemOf, query} from '../lib/store.js';
 import {RecentChanges} from '../components/change-list.js';
@@ -57,8 +57,11 @@ const dashboardUrl = service => config.dashboard
     .replaceAll('{{Service.Name}}', url`${service}`)
     .replaceAll('{{Datacenter}}', url`${config.datacenter}`);
 
-const commands = name => [
-    `registry why ${shellArgument(name)}`,
-    `dig ${shellArgument(`${name}.service.${config.domain}`, '-q')} SRV`,
-    curlCommand(absoluteUrl(`${instancesPath(name)}?passing`).href),
-];
+function commands(name) {
+    const host = [name, 'service', remoteDatacenter, config.domain].filter(Boolean).join('.');
+    return [
+        !remoteDatacenter && `registry why ${shellArgument(name)}`,
+        `dig ${shellArgument(host, '-q')} SRV`,
+        curlCommand(absoluteUrl(`${instancesPath(name)}?passing`).href),
+    ].filter(Boolean);
+}

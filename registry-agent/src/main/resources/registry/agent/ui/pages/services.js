@@ -1,8 +1,8 @@
 // The list of services.
-import {html} from '../vendor/preact.js';
 import {formatNumber} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {matches, tagTerms} from '../lib/search.js';
-import {problemStatus} from '../lib/status.js';
+import {problemStatus, SERVERS_SERVICE} from '../lib/status.js';
 import {problemOf, query} from '../lib/store.js';
 import {ListResult, PageHeader} from '../components/page.js';
 import {StatusFilter} from '../components/status.js';
@@ -10,9 +10,6 @@ import {statusColumn, Table} from '../components/table.js';
 import {ServiceLink, Tags} from '../components/text.js';
 
 export const SERVICES = '/v1/internal/ui/services';
-
-/** The service that lists the servers. The totals on the Overview do not include it. */
-const SERVERS_SERVICE = 'consul';
 
 export const servicesPage = {
     title: () => 'Services',

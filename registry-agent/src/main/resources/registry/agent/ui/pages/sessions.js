@@ -1,7 +1,7 @@
 // Sessions and the locks that they hold.
-import {html} from '../vendor/preact.js';
 import {request, url} from '../lib/api.js';
 import {nameList} from '../lib/format.js';
+import {html} from '../lib/html.js';
 import {usePermission} from '../lib/permissions.js';
 import {keyHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';

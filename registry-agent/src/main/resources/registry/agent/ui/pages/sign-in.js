@@ -1,8 +1,9 @@
 // The sign-in page. It replaces the requested page if the token is invalid. It also does so if ACLs
 // hide data from a signed-out user who has not chosen to continue anonymously.
-import {html, useState} from '../vendor/preact.js';
+import {useState} from '../vendor/preact.js';
+import {html} from '../lib/html.js';
 import {
-    areAclsDisabled, currentToken, isTokenInvalid, needsSignIn, signIn, signOut, tokenName,
+    areAclsDisabled, currentToken, isTokenInvalid, needsSignIn, signIn, switchToken, tokenName,
 } from '../lib/identity.js';
 import {currentRoute, navigate} from '../lib/router.js';
 import {Grants} from '../components/acl-grants.js';
@@ -28,7 +29,7 @@ function leave() {
 
 function continueAnonymously() {
     sessionStorage.setItem(ANONYMOUS_KEY, 'true');
-    signOut();
+    switchToken('');
     leave();
 }
 
@@ -45,7 +46,7 @@ function SignIn() {
             <h1 tabindex="-1">Sign in</h1>
             <${Explanation}/>
             <${Field} label="ACL token"
-                hint="The token is kept until you sign out or close this tab.">
+                hint="Your other tabs share the token until you sign out or close them all.">
                 <${TextInput} type="password" name="token" required placeholder="Secret ID"
                     value=${secret} onChange=${setSecret}/>
             <//>
