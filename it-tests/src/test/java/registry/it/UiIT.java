@@ -210,10 +210,8 @@ final class UiIT {
 
         open("#/");
         browser.awaitTexts(".problem h3", "Node doomed is unreachable");
-        assertThat(browser.texts(".effects a"))
-                .containsExactly(
-                        "cart is down: 0 of 1 instance passing",
-                        "mailer is down: 0 of 1 instance passing");
+        assertThat(browser.texts(".effects li"))
+                .containsExactly("Critical cart", "Critical mailer");
         assertThat(browser.texts(".problem .copyable code"))
                 .containsExactly("journalctl -u registry", "registry force-leave doomed");
         deregister("doomed");
@@ -513,8 +511,10 @@ final class UiIT {
                         .formatted(node, status));
     }
 
+    /** Removes a node, and dismisses the resulting problem if the node had services. */
     private static void deregister(String node) throws Exception {
         put("/v1/catalog/deregister", "{\"Node\": \"%s\"}".formatted(node));
+        assertThat(send("PUT", "/v1/health/dismiss/node:" + node, "").statusCode()).isIn(200, 404);
     }
 
     private static void open(String fragment) {

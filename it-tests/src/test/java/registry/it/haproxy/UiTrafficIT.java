@@ -69,7 +69,8 @@ final class UiTrafficIT {
                 browser.awaitText(".target", "Up, but requests fail");
                 browser.awaitText(".target", "Excluded: critical");
                 browser.awaitTrue(
-                        "/Error rate \\d+0%/.test(document.querySelector('.backend').innerText)");
+                        "/Error rate (≥ \\d+|100)%/.test(document.querySelector('.backend').innerText)");
+                browser.awaitTrue("document.querySelector('.main + .bars .critical') !== null");
             }
 
             setCheck(site, "canary", "fail");

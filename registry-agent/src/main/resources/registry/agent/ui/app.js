@@ -5,9 +5,9 @@ import {sanitize} from './lib/format.js';
 import {html} from './lib/html.js';
 import {IDENTITY_PATHS, shareSignIn} from './lib/identity.js';
 import {installShortcuts} from './lib/keyboard.js';
-import {criticalProblemCount} from './lib/problems.js';
 import {currentRoute, onNavigation} from './lib/router.js';
 import {onChange, subscribe} from './lib/store.js';
+import {criticalProblemCount} from './lib/summary.js';
 import {DATACENTERS, Layout, NAVIGATION} from './components/layout.js';
 import {Section} from './components/page.js';
 import {aclEditorPage} from './pages/acl-editor.js';
@@ -18,7 +18,7 @@ import {instancePage} from './pages/instance.js';
 import {kvEditorPage} from './pages/kv-editor.js';
 import {kvListPage} from './pages/kv-list.js';
 import {nodePage} from './pages/node.js';
-import {matchingNodes, NODES, nodesPage, NodeTable} from './pages/nodes.js';
+import {matchingNodes, nodesPage, NodeTable} from './pages/nodes.js';
 import {overviewPage} from './pages/overview.js';
 import {servicePage} from './pages/service.js';
 import {matchingServices, SERVICES, servicesPage, ServiceTable} from './pages/services.js';
@@ -69,7 +69,7 @@ function pageFor({section, params}) {
 function renderApp() {
     const route = currentRoute();
     const page = pageFor(route);
-    const searchPaths = route.search ? [SERVICES, NODES] : [];
+    const searchPaths = route.search ? [SERVICES, ...nodesPage.watches()] : [];
     subscribe(
         [...new Set([...(page.watches?.(route) ?? []), ...searchPaths])],
         [...IDENTITY_PATHS, DATACENTERS, ...(page.polls?.(route) ?? [])]);

@@ -24,7 +24,7 @@ import registry.common.util.Sha256;
  * supported:
  *
  * <ul>
- *   <li>{@code import {a, b} from './relative/path.js';}
+ *   <li>{@code import {a, b as c} from './relative/path.js';}
  *   <li>{@code export} before {@code const}, {@code class}, {@code function} or {@code async
  *       function}
  *   <li>{@code export{a as b};} as the last statement, as in the minified Preact
@@ -109,7 +109,8 @@ record UiDocument(byte[] html, String etag, String contentSecurityPolicy) {
                             String imported =
                                     URI.create(path).resolve(statement.group(2)).getPath();
                             appendModule(imported, visited, script);
-                            return "const $1 = modules['" + imported + "'];";
+                            String names = statement.group(1).replace(" as ", ": ");
+                            return "const " + names + " = modules['" + imported + "'];";
                         });
         String exports =
                 EXPORT.matcher(source)

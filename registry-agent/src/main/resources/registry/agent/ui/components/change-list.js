@@ -3,6 +3,7 @@ import {useState} from '../vendor/preact.js';
 import {firstLine, formatDuration, nameList, plural} from '../lib/format.js';
 import {
     changeTerms, describeChange, groupChanges, isElection, isNodeJoin, isRegistrationChange,
+    isStateChange,
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
@@ -11,7 +12,7 @@ import {SERF_HEALTH, urgency} from '../lib/status.js';
 import {Empty, Pending, Section} from './page.js';
 import {Status} from './status.js';
 import {List} from './table.js';
-import {Link, Name, NodeLink, Time} from './text.js';
+import {Link, Name, NodeLink, ServiceLink, Time} from './text.js';
 
 /**
  * @param {object} props
@@ -34,9 +35,12 @@ export function RecentChanges({title = 'Recent changes', result, search, isDimme
     return html`<${Section} title=${title}>${content}<//>`;
 }
 
-/** The instance or node that a change belongs to. */
+/** The service, instance or node that a change belongs to. */
 function Subject({change}) {
     const {ServiceName, ServiceID, Node, CheckID} = change;
+    if (isStateChange(change)) {
+        return html`<b><${ServiceLink} name=${ServiceName}/></b>`;
+    }
     if (!ServiceID) {
         const showsCheck = CheckID !== SERF_HEALTH && !isElection(change);
         return html`

@@ -109,12 +109,16 @@ const PhoneIdentity = () => currentToken() && html`
 const HealthAnnouncement = () =>
     html`<p class="visually-hidden" role="status">${sanitize(healthSummary()?.Message)}</p>`;
 
+const sentence = text => text.endsWith('.') ? `${text} ` : `${text}. `;
+
 /** Warns that the data is stale. `showsSummary` is true if the page already shows the cause. */
 function StaleDataBanner({showsSummary}) {
     const error = staleDataError();
     let text;
     if (hasNoLeader()) {
-        const cause = showsSummary ? '' : `${healthSummary().Message.replace(/\.$/, '')}. `;
+        const {Message, Problems} = healthSummary();
+        const detail = Problems.find(problem => problem.Kind === 'no_leader')?.Detail;
+        const cause = showsSummary ? '' : [Message, detail].filter(Boolean).map(sentence).join('');
         const time = lastLeaderContact() > 0 ? `, from ${formatTime(lastLeaderContact())}` : '';
         text = `${cause}Showing the last known state${time}.`;
     } else if (error) {

@@ -1,62 +1,95 @@
-// A problem of the health summary, with its causes, its effects and the suggested remediation.
-import {firstLine, formatTime, plural, sanitize} from '../lib/format.js';
+// A problem of the health summary, with its causes, the affected services and the advice.
+import {absoluteUrl, request, url} from '../lib/api.js';
+import {curlCommand, firstLine, formatTime, plural, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {instanceHref, nodeHref, serviceHref} from '../lib/router.js';
-import {checkStatus, problemStatus, SERF_HEALTH} from '../lib/status.js';
+import {checkStatus, problemStatus, SERF_HEALTH, urgency} from '../lib/status.js';
+import {refresh} from '../lib/store.js';
+import {serviceState} from '../lib/summary.js';
+import {Action} from './action.js';
 import {Copyable} from './copy.js';
 import {DocsLink} from './docs.js';
+import {Section} from './page.js';
 import {Status} from './status.js';
-import {Age, Link} from './text.js';
+import {List} from './table.js';
+import {Age, Link, Name} from './text.js';
 
-const MAX_VISIBLE_EFFECTS = 6;
+const MAX_VISIBLE_EFFECTS = 20;
 
-/** The UI page and the documentation page for each kind of problem. */
-const KINDS = {
-    service: {href: serviceHref, docs: 'guides/troubleshooting.md#a-service-is-down-or-degraded'},
-    node: {href: nodeHref, docs: 'guides/troubleshooting.md#an-agent-is-unreachable'},
-    haproxy: {href: () => '#/haproxy', docs: 'guides/troubleshooting.md#haproxy-is-out-of-sync'},
-    servers: {href: () => '#/cluster', docs: 'guides/outage-recovery.md'},
+/** The documentation for the kinds of problems that have their own guide. */
+const GUIDES = {
+    no_leader: 'guides/troubleshooting.md#no-cluster-leader',
+    server_unavailable: 'guides/troubleshooting.md#an-agent-is-unreachable',
+    certificate_expiry: 'guides/renew-certificates.md#renew-a-certificate',
+    acl_replication: 'guides/acl-replication.md',
+    checks_failing: 'guides/troubleshooting.md#a-service-is-down-or-degraded',
+    requests_failing: 'guides/troubleshooting.md#requests-fail-although-all-checks-pass',
+    instances_unreachable: 'guides/troubleshooting.md#haproxy-returns-503',
+    no_instances: 'guides/troubleshooting.md#a-service-is-missing-from-the-catalog',
+    registration_failed: 'guides/troubleshooting.md#a-service-is-missing-from-the-catalog',
+    node_unreachable: 'guides/troubleshooting.md#an-agent-is-unreachable',
+    haproxy_no_instance: 'guides/troubleshooting.md#haproxy-returns-503',
+    haproxy_certificate: 'guides/haproxy-tls.md#renew-haproxy-certificates',
+    haproxy_out_of_sync: 'guides/troubleshooting.md#haproxy-is-out-of-sync',
 };
 
-const ProblemLink = ({problem, text = problem.Message}) =>
-    html`<${Link} href=${KINDS[problem.Kind].href(problem.Name)} text=${text} primary/>`;
+function subjectHref({Subject, Name: name}) {
+    switch (Subject) {
+        case 'service':
+            return name ? serviceHref(name) : '#/services';
+        case 'node':
+            return name ? nodeHref(name) : '#/nodes';
+        case 'haproxy':
+            return '#/haproxy';
+        default:
+            return '#/cluster';
+    }
+}
 
-/** @param {{group: object}} props one of the groups that `groupProblems` returns */
-export function ProblemCard({group: {problem, effects, remediation}}) {
+/** A list of problems. It renders nothing if there are none. */
+export const ProblemList = ({problems}) => problems.length > 0 && html`
+    <div class="problems">
+        <${List} items=${problems}>
+            ${problem => html`<${ProblemCard} key=${problem.ID} problem=${problem}/>`}
+        <//>
+    </div>`;
+
+export const ProblemSection = ({problems}) => problems.length > 0
+    && html`<${Section} title="Problems"><${ProblemList} problems=${problems}/><//>`;
+
+function ProblemCard({problem}) {
+    const {Kind, Subject, Title, Detail, Since} = problem;
     const status = problemStatus(problem);
-    // A long message has the form "SUMMARY: DETAILS". If a node problem causes other problems
-    // (`effects`), the card lists those instead of the details.
-    const isSplit = effects.length > 0 || ['servers', 'haproxy'].includes(problem.Kind);
-    const [title, details] = isSplit ? problem.Message.split(/: (.*)/s) : [problem.Message];
-    const visibleCauses = problem.Causes.filter(cause =>
-        problem.Kind !== 'node' || cause.CheckID !== SERF_HEALTH);
-    const hasGuide = problem.Kind === 'node' ? visibleCauses.length === 0 : status === 'critical';
+    const href = subjectHref(problem);
+    const isOnOwnPage = href === location.hash.replace(/\?.*/s, '');
+    const guide = status !== 'maintenance' && GUIDES[Kind];
     return html`
-        <li class="problem ${status}">
+        <li class="problem ${status} ${Kind === 'no_leader' ? 'current' : ''}">
             <div class="problem-header">
                 <${Status} status=${status}/>
-                <h3><${ProblemLink} problem=${problem} text=${title}/></h3>
-                ${problem.Since && html`
+                <h3>
+                    ${isOnOwnPage
+                        ? html`<${Name} text=${Title}/>`
+                        : html`<${Link} href=${href} text=${Title} primary/>`}
+                </h3>
+                ${Since && html`
                     <small class="since">
-                        <b><${Age} time=${problem.Since}/></b>
-                        <span> since ${formatTime(problem.Since)}</span>
+                        <b><${Age} time=${Since}/></b><span> since ${formatTime(Since)}</span>
                     </small>`}
             </div>
-            ${details && effects.length === 0 && html`
-                <p class="advice"><${Advice} text=${details}/></p>`}
-            ${visibleCauses.map(cause => html`<${Cause} cause=${cause} service=${problem.Name}/>`)}
-            ${effects.length > 0 && html`<${Effects} effects=${effects}/>`}
-            ${(remediation || hasGuide) && html`
-                <div class="advice muted">
-                    ${remediation && html`<${Advice} text=${remediation}/>`}
-                    ${hasGuide && html`
-                        <${DocsLink} page=${KINDS[problem.Kind].docs}>Troubleshooting<//>`}
-                </div>`}
+            ${Detail && html`<p class="problem-detail"><${Name} text=${Detail}/></p>`}
+            <${Causes} problem=${problem}/>
+            ${Subject !== 'service' && html`<${Effects} services=${problem.Services}/>`}
+            <div class="actions">
+                <${Advice} steps=${problem.Advice}/>
+                ${problem.Dismissible && html`<${DismissAction} problem=${problem}/>`}
+                ${guide && html`<${DocsLink} page=${guide}>Troubleshooting<//>`}
+            </div>
         </li>`;
 }
 
 function describeCause(cause) {
-    const {CheckID, Name, Output, Changes} = cause;
+    const {CheckID, Output, Changes} = cause;
     if (CheckID === SERF_HEALTH) {
         return 'The agent is unreachable';
     }
@@ -64,35 +97,42 @@ function describeCause(cause) {
         return `In maintenance: ${Output}`;
     }
     const prefix = Changes > 0 ? `${Changes} changes in a minute: ` : '';
-    return prefix + (Output || `${Name} has no output yet`);
+    return prefix + (Output || `${cause.Name} has no output yet`);
 }
 
-/** The instances that a check affects, and the check's output. */
-function Cause({cause, service}) {
-    const {Node, Instances} = cause;
-    const count = Instances.length > 0 ? `${plural(Instances.length, 'instance')} on ` : '';
-    const [href, text] = Instances.length === 1
-        ? [instanceHref(service, Node, Instances[0]), `${Instances[0]} on ${Node}`]
-        : [nodeHref(Node), count + Node];
-    return html`
-        <p class="cause">
-            <${Link} href=${href} text=${text}/>${' '}
-            <span class="output">${firstLine(describeCause(cause))}</span>
-        </p>`;
+/** The failing checks, each with the instances that it affects and its output. */
+function Causes({problem}) {
+    const row = cause => {
+        const {Node, Instances} = cause;
+        const count = Instances.length > 0 ? `${plural(Instances.length, 'instance')} on ` : '';
+        const [href, text] = Instances.length === 1 && problem.Subject === 'service'
+            ? [instanceHref(problem.Name, Node, Instances[0]), `${Instances[0]} on ${Node}`]
+            : [nodeHref(Node), count + Node];
+        return html`
+            <p class="cause">
+                <${Link} href=${href} text=${text}/>${' '}
+                <span class="output">${firstLine(describeCause(cause))}</span>
+            </p>`;
+    };
+    // The only cause of an unreachable node would repeat the title.
+    return problem.Kind !== 'node_unreachable' && problem.Causes.map(row);
 }
 
-function Effects({effects}) {
-    const list = problems => html`
+/** Links to the affected services that are not healthy. */
+function Effects({services}) {
+    const list = states => html`
         <ul class="effects">
-            ${problems.map(problem => html`
+            ${states.map(state => html`
                 <li>
-                    <${Status} status=${problemStatus(problem)}/>
-                    <${ProblemLink} problem=${problem}/>
+                    <${Status} status=${problemStatus(state)}/>
+                    <${Link} href=${serviceHref(state.Name)} text=${state.Name} primary/>
                 </li>`)}
         </ul>`;
-    const rest = effects.slice(MAX_VISIBLE_EFFECTS);
-    return html`
-        ${list(effects.slice(0, MAX_VISIBLE_EFFECTS))}
+    const states = services.map(serviceState).filter(Boolean)
+        .sort((one, other) => urgency(problemStatus(one)) - urgency(problemStatus(other)));
+    const rest = states.slice(MAX_VISIBLE_EFFECTS);
+    return states.length > 0 && html`
+        ${list(states.slice(0, MAX_VISIBLE_EFFECTS))}
         ${rest.length > 0 && html`
             <details>
                 <summary><span class="disclosure"></span>${rest.length} more affected</summary>
@@ -100,18 +140,21 @@ function Effects({effects}) {
             </details>`}`;
 }
 
-/** A command in double quotes, as in: run "registry leave" on each server. */
-const QUOTED_COMMAND = /"((?:journalctl|registry) [^"]+)"/;
+const Advice = ({steps}) => steps.map(({Text, Command}) => html`
+    <p class="advice">
+        ${sanitize(Text)}${Command ? html`: <${Copyable} text=${Command}/>` : '.'}
+    </p>`);
 
-/** A command after a colon. It ends at the first ". " outside quotes, or at the end of the text. */
-const TRAILING_COMMAND = /(?<=: )((?:curl|journalctl|registry) (?:'[^']*'|\\.|[^'\\])+?)(?:\. |$)/;
-
-const COMMAND = new RegExp(`${QUOTED_COMMAND.source}|${TRAILING_COMMAND.source}`);
-
-/** A text from the health summary, with a copy button for each command in it. */
-function Advice({text}) {
-    // Splitting at a pattern with two groups puts the plain text at every third position.
-    return text.split(COMMAND).map((part, position) => position % 3 === 0
-        ? sanitize(part)
-        : part && html`<${Copyable} text=${part}/> `);
+function DismissAction({problem}) {
+    const path = url`/v1/health/dismiss/${problem.ID}`;
+    const run = async () => {
+        await request('PUT', path);
+        refresh();
+    };
+    return html`
+        <${Action} label="Dismiss" run=${run}
+            command=${() => curlCommand(absoluteUrl(path).href, '-X PUT')}>
+            Removes <b><${Name} text=${problem.Title}/></b> from the health summary for all users.
+            Dismiss a problem only if the shutdown was intended.
+        <//>`;
 }

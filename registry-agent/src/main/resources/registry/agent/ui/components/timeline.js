@@ -1,7 +1,9 @@
-// A chart of health over time, with one lane for each instance, node or check.
+// A chart of health over time, with one lane for each service, instance, node or check.
 import {useState} from '../vendor/preact.js';
-import {DAY, formatDuration, formatTick, formatTime, HOUR, MINUTE} from '../lib/format.js';
-import {isElection, statusPeriods} from '../lib/history.js';
+import {
+    DAY, firstLine, formatDuration, formatTick, formatTime, HOUR, MINUTE,
+} from '../lib/format.js';
+import {isElection, isStateChange, statePeriods, statusPeriods} from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {mostUrgent, urgency} from '../lib/status.js';
 import {Section} from './page.js';
@@ -22,9 +24,35 @@ const MIN_BAR_PERCENT = 0.3;
 /**
  * @typedef {object} Lane
  * @property {string} label
- * @property {object[]} changes the changes that affect the lane, newest first
- * @property {object[]} [checks] the current checks; undefined for a deregistered instance
+ * @property {function(number): Period[]} periodsUntil returns the periods up to the given time
+ * @property {boolean} [isMain] whether the lane summarizes the others
  */
+
+/**
+ * Returns a lane for the combined status of some checks.
+ *
+ * @param {object[]} changes the changes that affect the lane, newest first
+ * @param {object[]} [checks] the current checks; undefined for a deregistered instance
+ * @returns {Lane}
+ */
+export const checkLane = (label, changes, checks) => ({
+    label,
+    periodsUntil: now => statusPeriods(changes.filter(change => !isElection(change)), checks, now),
+});
+
+/**
+ * Returns a lane for the states that the servers recorded for a service. Unlike the checks, these
+ * states include failing requests and the loss of all instances.
+ *
+ * @param {Lane[]} instances the lanes of the service's instances
+ * @returns {Lane}
+ */
+export const serviceLane = (history, instances) => ({
+    label: 'Service',
+    isMain: true,
+    periodsUntil: now => statePeriods(
+        history.filter(isStateChange), instances.flatMap(lane => lane.periodsUntil(now)), now),
+});
 
 /**
  * Returns a lane for each current instance, and for each former instance in the history. A lane
@@ -41,12 +69,11 @@ export function instanceLanes(entries, history, labelOf) {
         .forEach(change => add(change.Node, change.ServiceID));
     entries.forEach(entry => add(entry.Node.Node, entry.Service.ID, entry.Checks));
     const changesByNode = Map.groupBy(history, change => change.Node);
-    return [...instances.values()].map(({node, id, checks}) => ({
-        label: labelOf(id, node),
-        checks,
-        changes: (changesByNode.get(node) ?? [])
-            .filter(change => !change.ServiceID || change.ServiceID === id),
-    }));
+    return [...instances.values()].map(({node, id, checks}) => {
+        const changes = (changesByNode.get(node) ?? [])
+            .filter(change => !change.ServiceID || change.ServiceID === id);
+        return checkLane(labelOf(id, node), changes, checks);
+    });
 }
 
 function initialRange(history, now) {
@@ -55,13 +82,14 @@ function initialRange(history, now) {
     return RANGES.find(range => range > age) ?? RANGES.at(-1);
 }
 
-/** Returns the lanes that have a period after `start`, those with failures first. */
+/** Returns the lanes that have a period after `start`: the main lane, and then failures first. */
 function visibleLanes(lanes, start, now) {
-    return lanes.map(({label, changes, checks}) => {
-        const periods = statusPeriods(changes.filter(change => !isElection(change)), checks, now)
+    return lanes.map(({label, periodsUntil, isMain}) => {
+        const periods = periodsUntil(now)
             .filter(period => period.end > start)
             .map(period => ({...period, start: Math.max(period.start, start)}));
-        return {label, periods, rank: urgency(mostUrgent(periods.map(period => period.status)))};
+        const rank = isMain ? -1 : urgency(mostUrgent(periods.map(period => period.status)));
+        return {label, periods, isMain, rank};
     }).filter(lane => lane.periods.length > 0)
         .sort((one, other) => one.rank - other.rank || one.label.localeCompare(other.label));
 }
@@ -73,10 +101,10 @@ function visibleLanes(lanes, start, now) {
  */
 export function Timeline({history, lanes}) {
     const [selectedRange, setRange] = useState();
-    if (lanes.length === 0) {
+    const now = Date.now();
+    if (lanes.every(lane => lane.periodsUntil(now).length === 0)) {
         return null;
     }
-    const now = Date.now();
     const range = selectedRange ?? initialRange(history, now);
     const axis = {start: now - range, range};
     // If the response was truncated, the status before its oldest change is not known.
@@ -90,8 +118,10 @@ export function Timeline({history, lanes}) {
     return html`
         <${Section} title="Timeline" controls=${controls}>
             <div class="timeline card" role="img" aria-label=${description}>
-                ${visible.slice(0, MAX_LANES).map(({label, periods}) => html`
-                    <span class="lane-label"><${Name} text=${label}/></span>
+                ${visible.slice(0, MAX_LANES).map(({label, periods, isMain}) => html`
+                    <span class="lane-label ${isMain ? 'main' : ''}">
+                        <${Name} text=${label}/>
+                    </span>
                     <${Bars} periods=${periods} axis=${axis}/>`)}
                 ${elections.length > 0 && html`
                     <span class="lane-label">Leader elections</span>
@@ -117,12 +147,12 @@ const RangePicker = ({range, onChange}) => html`
 const percentOf = (time, axis) => (time - axis.start) / axis.range * 100;
 
 function Bars({periods, axis}) {
-    const bar = ({status, start, end}) => {
+    const bar = ({status, text = status, start, end}) => {
         const width = Math.max(MIN_BAR_PERCENT, percentOf(end, axis) - percentOf(start, axis));
         const x = Math.min(percentOf(start, axis), 100 - width);
         return html`
             <rect class=${status} x="${x}%" width="${width}%" height="100%">
-                <title>${status} from ${formatTime(start)} to ${formatTime(end)}</title>
+                <title>${formatTime(start)} to ${formatTime(end)}: ${firstLine(text)}</title>
             </rect>`;
     };
     // Draw the most urgent periods last, so that they are on top.

@@ -88,7 +88,7 @@ export function describeBackend({up, instances, backup}) {
 function BackendTraffic({report, backend, entries}) {
     const status = report.running ? backendStatus(backend) : 'unknown';
     return html`
-        <div class="traffic card">
+        <div class="traffic card ${report.running ? '' : 'stale'}">
             <div class="traffic-header">
                 <h3>
                     <${Status} status=${status}/>
@@ -178,12 +178,13 @@ function Route({route}) {
         </div>`;
 }
 
-/** Formats the error rate. registry-haproxy rounds it down to a multiple of 10%. */
+/** Formats the error rate, which registry-haproxy rounds down. */
 export function formatErrorRate(backend) {
-    if (isUnavailable(backend)) {
-        return '100%';
+    const percent = isUnavailable(backend) ? 100 : backend.failedPercent;
+    if (percent === 0) {
+        return '< 1%';
     }
-    return backend.failedPercent > 0 ? `${backend.failedPercent}%` : '< 10%';
+    return percent < 100 ? `≥ ${percent}%` : '100%';
 }
 
 const Backend = ({backend, status}) => html`

@@ -1,7 +1,8 @@
 // Parses the status reports that registry-haproxy publishes in the KV store.
 import {decodeBase64, decodeUtf8} from './encoding.js';
-import {mostUrgent, problemStatus} from './status.js';
-import {problemOf, query} from './store.js';
+import {mostUrgent} from './status.js';
+import {query} from './store.js';
+import {problemsOf, worstStatus} from './summary.js';
 
 export const REPORT_PREFIX = 'registry-haproxy/';
 export const HAPROXY_REPORTS = `/v1/kv/${REPORT_PREFIX}?recurse`;
@@ -100,7 +101,7 @@ export function backendStatus(backend) {
 
 /** Returns the most urgent status of an HAProxy and its backends. */
 export function reportStatus(report) {
-    const own = problemStatus(problemOf('haproxy', report.node));
+    const own = worstStatus(problemsOf('haproxy', report.node));
     const backends = report.running ? report.services.map(backendStatus) : ['unknown'];
     return mostUrgent([own, ...backends]);
 }

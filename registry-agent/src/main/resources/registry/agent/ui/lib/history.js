@@ -1,13 +1,19 @@
 // Interprets the entries of /v1/health/history. All lists of changes are ordered newest first.
-import {combinedStatus, isMaintenanceCheck, SERF_HEALTH} from './status.js';
+import {capitalize} from './format.js';
+import {combinedStatus, isMaintenanceCheck, problemStatus, SERF_HEALTH} from './status.js';
 
 /** The CheckID of an entry that records a leader election. */
 const LEADER_ELECTION = '_leader_election';
+
+/** The CheckID of an entry that records a change of a service's state in the health summary. */
+const SERVICE_STATE = '_service_state';
 
 /** The minimum number of consecutive routine changes that are collapsed into one group. */
 const MIN_COLLAPSED_CHANGES = 3;
 
 export const isElection = change => change.CheckID === LEADER_ELECTION;
+
+export const isStateChange = change => change.CheckID === SERVICE_STATE;
 
 /** Returns whether a change registers or deregisters an instance. */
 export const isRegistrationChange = change => !change.CheckID;
@@ -20,14 +26,23 @@ export const changeTerms = change => [
     `is:${describeChange(change).status}`, `node:${change.Node}`,
 ];
 
+const withReason = (text, reason) => reason ? `${text}: ${reason}` : text;
+
 /** Returns the status after a change, and a description of the change. */
 export function describeChange(change) {
     const {CheckID, From, To, Output} = change;
     if (isElection(change)) {
         return {status: 'event', text: `Elected leader (${Output})`};
     }
+    if (isStateChange(change)) {
+        return To
+            ? {status: problemStatus({State: To}), text: withReason(capitalize(To), Output)}
+            : {status: 'removed', text: withReason('No longer monitored', Output)};
+    }
     if (isRegistrationChange(change)) {
-        return {status: To ? 'passing' : 'removed', text: To ? 'Registered' : 'Deregistered'};
+        return To
+            ? {status: 'passing', text: 'Registered'}
+            : {status: 'removed', text: withReason('Deregistered', Output)};
     }
     if (CheckID === SERF_HEALTH) {
         const texts = {
@@ -74,8 +89,13 @@ function routineChanges(changes) {
     return routine;
 }
 
+/** Returns whether a group is a service's recovery, and `change` the state that it ended. */
+const isRecoveryFrom = ({changes: [latest, ...others]}, change) => others.length === 0
+    && latest.ServiceName === change.ServiceName && latest.To === 'healthy' && change.To !== '';
+
 /**
- * Groups consecutive routine changes, and consecutive changes of the same check.
+ * Groups consecutive routine changes, consecutive changes of the same check, and each recovery of a
+ * service with the state that it ended. Changes of service states do not interrupt other groups.
  *
  * @returns {{routine: boolean, changes: object[]}[]}
  */
@@ -84,9 +104,12 @@ export function groupChanges(changes) {
     const groups = [];
     for (const change of changes) {
         const routine = routineSet.has(change);
-        const last = groups.at(-1);
+        const isState = isStateChange(change);
+        const last = groups.findLast(group => isStateChange(group.changes[0]) === isState);
+        const isSameCheck =
+            last && !isElection(change) && checkKey(last.changes[0]) === checkKey(change);
         const continuesGroup = last?.routine === routine
-            && (routine || (!isElection(change) && checkKey(last.changes[0]) === checkKey(change)));
+            && (isState ? isRecoveryFrom(last, change) : routine || isSameCheck);
         if (continuesGroup) {
             last.changes.push(change);
         } else {
@@ -99,13 +122,66 @@ export function groupChanges(changes) {
 }
 
 /**
+ * @typedef {object} Period
+ * @property {string} status
+ * @property {number} start in epoch milliseconds, or 0 if the start is not in the history
+ * @property {number} end
+ * @property {string} [text] a description of the status
+ */
+
+/**
+ * Returns the periods of a service's recorded states.
+ *
+ * @param {object[]} changes the changes of the service's state, newest first
+ * @param {Period[]} instancePeriods the periods of all instances. The history has no state change
+ *     for the registration or deregistration of a healthy service, so a healthy state counts only
+ *     while an instance existed.
+ * @returns {Period[]}
+ */
+export function statePeriods(changes, instancePeriods, now) {
+    const periods = [];
+    let end = now;
+    for (const change of changes) {
+        const start = Math.min(end, Date.parse(change.Time));
+        if (change.To) {
+            periods.push({...describeChange(change), start, end});
+        }
+        end = start;
+    }
+    const State = changes.at(-1)?.From ?? 'healthy';
+    if (State) {
+        periods.push({status: problemStatus({State}), start: 0, end});
+    }
+    const lifetimes = union(instancePeriods);
+    const whileExisting = period => lifetimes.map(lifetime => ({
+        ...period,
+        start: Math.max(period.start, lifetime.start),
+        end: Math.min(period.end, lifetime.end),
+    })).filter(part => part.start < part.end);
+    return periods.flatMap(period =>
+        period.status === 'passing' || period.start === 0 ? whileExisting(period) : period);
+}
+
+/** Merges overlapping and adjacent periods. */
+function union(periods) {
+    const merged = [];
+    for (const {start, end} of periods.toSorted((one, other) => one.start - other.start)) {
+        if (merged.at(-1)?.end >= start) {
+            merged.at(-1).end = Math.max(merged.at(-1).end, end);
+        } else {
+            merged.push({start, end});
+        }
+    }
+    return merged;
+}
+
+/**
  * Reconstructs the status of an instance, node or check over time. It starts from the current
  * checks and undoes one change after another.
  *
  * @param {object[]} changes the changes of the checks, and the registrations of the instance
  * @param {object[]|undefined} checks the current checks, or undefined if the subject is gone
- * @returns {{status: string, start: number, end: number}[]} the periods in which the subject
- *     existed, newest first. The oldest period starts at 0 if its start is not in the history.
+ * @returns {Period[]} the periods in which the subject existed, newest first
  */
 export function statusPeriods(changes, checks, now) {
     let exists = checks !== undefined;

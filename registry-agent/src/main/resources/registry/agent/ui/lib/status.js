@@ -33,7 +33,7 @@ export const checkOutput = check =>
 export const combinedStatus = checks =>
     PRECEDENCE.find(status => checks.some(check => checkStatus(check) === status)) ?? 'passing';
 
-/** Returns the status of a health summary or a problem, or "passing" if `problem` is undefined. */
+/** Returns the status of a summary, problem or service state, or "passing" for undefined. */
 export const problemStatus = problem => STATUS_BY_HEALTH_STATE[problem?.State] ?? 'passing';
 
 /** Returns a sort key that puts the most urgent status first. */

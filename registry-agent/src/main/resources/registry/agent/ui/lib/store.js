@@ -35,7 +35,6 @@ let watchedPaths = [];
 let polledPaths = [];
 let indexes = {};
 let summary;
-let problemsByName = new Map();
 let leaderSeenAt = 0;
 let paused = false;
 let listener = () => {};
@@ -48,9 +47,6 @@ export const query = path => results.get(path) ?? {};
  * failed, the summary describes the error.
  */
 export const healthSummary = () => summary;
-
-/** Returns the health summary's problem for a service, node or HAProxy, if there is one. */
-export const problemOf = (kind, name) => problemsByName.get(`${kind} ${name}`);
 
 /** Returns when this tab last saw a cluster leader, in epoch milliseconds, or 0 for never. */
 export const lastLeaderContact = () => leaderSeenAt;
@@ -123,7 +119,6 @@ function restartPathLoops() {
 export function reset() {
     results.clear();
     summary = undefined;
-    problemsByName = new Map();
     paused = false;
     refresh();
     listener();
@@ -225,20 +220,23 @@ async function fetchSummary(signal) {
         return;
     }
     const previous = summary;
-    const hasCatalogData = next.Leader || next.Services > 0;
-    // If no server responded, keep showing the last known problems.
-    summary = hasCatalogData ? next : {...previous, ...next, Problems: previous?.Problems ?? []};
+    summary = next.Leader || next.Totals ? next : withLastKnownState(next, previous);
     if (next.Leader) {
         leaderSeenAt = Date.now();
     } else if (previous?.Leader !== false) {
         // Replace the requests that are waiting for a leader with stale reads.
         restartPathLoops();
     }
-    problemsByName = new Map(
-        summary.Problems.map(problem => [`${problem.Kind} ${problem.Name}`, problem]));
     if (JSON.stringify(previous) !== JSON.stringify(summary)) {
         listener();
     }
+}
+
+/** Adds the previous problems and service states to a summary that no server has evaluated. */
+function withLastKnownState(next, previous) {
+    const lastProblems = previous?.Problems.filter(problem => problem.Subject !== 'servers') ?? [];
+    const Problems = [...next.Problems, ...lastProblems];
+    return {...previous, ...next, Problems, ServiceStates: previous?.ServiceStates};
 }
 
 function summaryOfError(error) {

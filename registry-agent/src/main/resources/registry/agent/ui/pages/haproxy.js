@@ -1,16 +1,17 @@
 // The status that each registry-haproxy process reports.
-import {formatTime, plural, sanitize, shellQuote} from '../lib/format.js';
+import {formatTime, plural, shellQuote} from '../lib/format.js';
 import {
     backendStatus, HAPROXY_REPORTS, haproxyReports, REPORT_PREFIX, reportStatus,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
 import {kvTransaction} from '../lib/kv.js';
 import {matches} from '../lib/search.js';
-import {problemStatus} from '../lib/status.js';
-import {problemOf, query} from '../lib/store.js';
+import {query} from '../lib/store.js';
+import {problemsOf} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {DocsLink} from '../components/docs.js';
 import {Empty, ListResult, Notice, PageHeader, Section} from '../components/page.js';
+import {ProblemList} from '../components/problem.js';
 import {Status} from '../components/status.js';
 import {statusColumn, Table} from '../components/table.js';
 import {ExternalLink, Name, ServiceLink} from '../components/text.js';
@@ -33,18 +34,16 @@ const NoReports = () => html`
     <${DocsLink} page="guides/haproxy-setup.md">How to set up HAProxy<//>`;
 
 function Report({report, search}) {
-    const problem = problemOf('haproxy', report.node);
+    const problems = problemsOf('haproxy', report.node);
     const title = html`<${Status} status=${reportStatus(report)}/><${Name} text=${report.node}/>`;
     const controls = report.running
         ? html`<${ExternalLink} href=${report.statsPage}>HAProxy statistics<//>`
-        : html`<${RemoveReportAction} reportKey=${report.key}/>`;
+        // Dismissing a problem also removes the report.
+        : !problems.some(problem => problem.Dismissible)
+            && html`<${RemoveReportAction} reportKey=${report.key}/>`;
     return html`
         <${Section} title=${title} controls=${controls}>
-            ${problem && html`
-                <${Notice} status=${problemStatus(problem)}>
-                    ${sanitize(problem.Message)}
-                    ${problem.Since && ` (since ${formatTime(problem.Since)})`}
-                <//>`}
+            <${ProblemList} problems=${problems}/>
             ${report.running ? html`<${RunningReport} report=${report} search=${search}/>` : html`
                 <${Empty}>
                     registry-haproxy is not running. Its last report is

@@ -8,7 +8,7 @@ import {RecentChanges} from '../components/change-list.js';
 import {CheckList, MaintenanceAction} from '../components/checks.js';
 import {NotFound, PageHeader, Properties} from '../components/page.js';
 import {NodeLink, ServiceLink, Tags} from '../components/text.js';
-import {Timeline} from '../components/timeline.js';
+import {checkLane, Timeline} from '../components/timeline.js';
 import {nodeHistoryPath, nodePath} from './node.js';
 
 export const instancePage = {
@@ -25,12 +25,9 @@ function Instance({params: [service, node, id], search}) {
         !checkOrChange.ServiceID || checkOrChange.ServiceID === id;
     const checks = instance ? result.data.Checks.filter(affectsInstance) : [];
     const changes = (history.data ?? []).filter(affectsInstance);
-    const lanes = checks.map(check => ({
-        label: check.Name,
-        checks: [check],
-        changes: changes.filter(change =>
-            isRegistrationChange(change) || change.CheckID === check.CheckID),
-    }));
+    const changesOf = check =>
+        changes.filter(change => isRegistrationChange(change) || change.CheckID === check.CheckID);
+    const lanes = checks.map(check => checkLane(check.Name, changesOf(check), [check]));
     const breadcrumbs = [
         html`<a href="#/services">Services</a>`,
         html`<${ServiceLink} name=${service}/>`,

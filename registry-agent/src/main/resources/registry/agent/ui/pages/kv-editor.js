@@ -97,10 +97,9 @@ function Editor({name, pair, stored, size}) {
         ? '@FILE'
         : shellQuote(text);
     // A write without -flags would reset the flags. JSON.parse has rounded a very large value.
-    const flags = pair?.Flags && `-flags=${Number.isSafeInteger(pair.Flags) ? pair.Flags : 'FLAGS'}`;
-    const command =
-        [`registry kv put -cas -modify-index=${base.index}`, flags, shellArgument(name), value]
-            .filter(Boolean).join(' ');
+    const flags = pair?.Flags > Number.MAX_SAFE_INTEGER ? 'FLAGS' : pair?.Flags;
+    const options = `-cas -modify-index=${base.index}${flags ? ` -flags=${flags}` : ''}`;
+    const command = `registry kv put ${options} ${shellArgument(name)} ${value}`;
     return html`
         <form class="form card stack" onSubmit=${submit}>
             <${Field} label="Value"

@@ -2,15 +2,17 @@
 import {request, url} from '../lib/api.js';
 import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {combinedStatus, SERF_HEALTH} from '../lib/status.js';
+import {combinedStatus, mostUrgent, SERF_HEALTH} from '../lib/status.js';
 import {query} from '../lib/store.js';
+import {problemsOf, worstStatus} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {RecentChanges} from '../components/change-list.js';
 import {CheckList, LOCAL_AGENT, MaintenanceAction} from '../components/checks.js';
 import {InstanceTable} from '../components/instance-table.js';
 import {ListResult, NotFound, PageHeader, Properties, Section} from '../components/page.js';
+import {ProblemSection} from '../components/problem.js';
 import {Name} from '../components/text.js';
-import {HISTORY_LIMIT, instanceLanes, Timeline} from '../components/timeline.js';
+import {checkLane, HISTORY_LIMIT, instanceLanes, Timeline} from '../components/timeline.js';
 
 /** Returns the API path for reading a node together with its services and checks. */
 export const nodePath = name => url`/v1/internal/ui/node/${name}`;
@@ -28,13 +30,16 @@ function Node({params: [name], search}) {
     const history = query(nodeHistoryPath(name));
     const node = result.data;
     const checks = node?.Checks.filter(check => !check.ServiceID);
+    const problems = problemsOf('node', name);
+    const status = mostUrgent([combinedStatus(checks ?? []), worstStatus(problems)]);
     return html`
-        <${PageHeader} title=${name} status=${node && combinedStatus(checks)}
+        <${PageHeader} title=${name} status=${(node || problems.length > 0) && status}
             breadcrumbs=${[html`<a href="#/nodes">Nodes</a>`]}>
             ${node && html`
                 <${MaintenanceAction} node=${name} checks=${checks}/>
                 <${RemoveNodeAction} name=${name} checks=${checks}/>`}
         <//>
+        <${ProblemSection} problems=${problems}/>
         ${node
             ? html`<${NodeDetails} result=${result} checks=${checks} history=${history.data}
                 search=${search}/>`
@@ -50,7 +55,7 @@ function NodeDetails({result, checks, history, search}) {
         Checks: node.Checks.filter(check => !check.ServiceID || check.ServiceID === Service.ID),
     }));
     const lanes = history && [
-        {label: 'Node checks', checks, changes: history.filter(change => !change.ServiceID)},
+        checkLane('Node checks', history.filter(change => !change.ServiceID), checks),
         ...instanceLanes(entries, history, id => id),
     ];
     const properties =

@@ -1,9 +1,11 @@
 // The list of nodes.
+import {url} from '../lib/api.js';
 import {firstLine, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {matches, metaTerms} from '../lib/search.js';
-import {problemStatus} from '../lib/status.js';
-import {problemOf, query} from '../lib/store.js';
+import {checkOutput, combinedStatus, mostUrgent} from '../lib/status.js';
+import {query} from '../lib/store.js';
+import {nodeProblems, worstStatus} from '../lib/summary.js';
 import {ListResult, PageHeader} from '../components/page.js';
 import {StatusFilter} from '../components/status.js';
 import {statusColumn, Table} from '../components/table.js';
@@ -11,9 +13,12 @@ import {Age, NodeLink, Tags} from '../components/text.js';
 
 export const NODES = '/v1/catalog/nodes';
 
+export const FAILING_NODE_CHECKS =
+    url`/v1/health/state/any?filter=${'ServiceID == "" and Status != "passing"'}`;
+
 export const nodesPage = {
     title: () => 'Nodes',
-    watches: () => [NODES],
+    watches: () => [FAILING_NODE_CHECKS, NODES],
     View: ({search}) => html`
         <${PageHeader} title="Nodes" docs="concepts/health.md"/>
         <${ListResult} result=${query(NODES)} items="nodes" resource="node"
@@ -25,14 +30,33 @@ export const nodesPage = {
         <//>`,
 };
 
-/** Returns the rows for {@link NodeTable}. The page must watch {@link NODES}. */
+/**
+ * Returns the status, problems and failing checks of each node that is not healthy, by name. A node
+ * can fail without a problem of its own, because the summary reports failed servers together. The
+ * page must watch {@link FAILING_NODE_CHECKS}.
+ */
+export function unhealthyNodes() {
+    const problemsByNode = Map.groupBy(nodeProblems(), problem => problem.Name);
+    const checksByNode = Map.groupBy(query(FAILING_NODE_CHECKS).data ?? [], check => check.Node);
+    return new Map([...problemsByNode.keys(), ...checksByNode.keys()].map(name => {
+        const problems = problemsByNode.get(name) ?? [];
+        const checks = checksByNode.get(name) ?? [];
+        const status = mostUrgent([worstStatus(problems), combinedStatus(checks)]);
+        return [name, {status, problems, checks}];
+    }));
+}
+
+/** Returns the rows for {@link NodeTable}. The page must watch the paths of {@link nodesPage}. */
 export function matchingNodes(search) {
-    return (query(NODES).data ?? []).map(node => {
-        const problem = problemOf('node', node.Node);
-        return {...node, problem, status: problemStatus(problem)};
-    }).filter(({Node, Address, Meta, status}) =>
+    const unhealthy = unhealthyNodes();
+    return (query(NODES).data ?? []).map(node => ({
+        ...node, status: 'passing', problems: [], checks: [], ...unhealthy.get(node.Node),
+    })).filter(({Node, Address, Meta, status}) =>
         matches(search, `node:${Node}`, Address, `is:${status}`, metaTerms(Meta)));
 }
+
+const describeFailure = (text, since) =>
+    html`<div>${firstLine(text)} <small><${Age} time=${since}/></small></div>`;
 
 const COLUMNS = [
     statusColumn(row => row.status),
@@ -55,8 +79,9 @@ const COLUMNS = [
         label: 'Problem',
         class: 'wide-cell',
         width: '5fr',
-        cell: ({problem}) => problem && html`
-            ${firstLine(problem.Message)} <small><${Age} time=${problem.Since}/></small>`,
+        cell: ({problems, checks}) => problems.length > 0
+            ? problems.map(problem => describeFailure(problem.Title, problem.Since))
+            : checks.map(check => describeFailure(checkOutput(check) || check.Name, check.Since)),
     },
 ];
 

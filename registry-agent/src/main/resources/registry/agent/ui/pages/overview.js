@@ -1,28 +1,29 @@
 // The start page: cluster health, totals, current problems and recent changes.
 import {url} from '../lib/api.js';
+import {config} from '../lib/config.js';
 import {firstLine, formatNumber, plural, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {groupProblems} from '../lib/problems.js';
 import {matches} from '../lib/search.js';
 import {mostUrgent, problemStatus} from '../lib/status.js';
 import {healthSummary, query} from '../lib/store.js';
+import {serviceStates} from '../lib/summary.js';
 import {RecentChanges} from '../components/change-list.js';
 import {Copyable} from '../components/copy.js';
 import {DocsLink} from '../components/docs.js';
 import {DATACENTERS} from '../components/layout.js';
-import {Empty, FilteredNotice, Loading, Notice, PageHeader, Section} from '../components/page.js';
-import {ProblemCard} from '../components/problem.js';
+import {Empty, FilteredNotice, Loading, Notice, PageHeader} from '../components/page.js';
+import {ProblemSection} from '../components/problem.js';
 import {Status} from '../components/status.js';
-import {List} from '../components/table.js';
+import {FAILING_NODE_CHECKS, unhealthyNodes} from './nodes.js';
 
-const HISTORY = '/v1/health/history?elections&limit=200';
+const HISTORY = '/v1/health/history?elections&states&limit=200';
 
 const otherDatacenters = () => query(DATACENTERS).data?.slice(1) ?? [];
 const leaderPath = datacenter => url`/v1/status/leader?dc=${datacenter}`;
 
 export const overviewPage = {
     title: () => 'Overview',
-    watches: () => [HISTORY],
+    watches: () => [HISTORY, FAILING_NODE_CHECKS],
     polls: () => otherDatacenters().map(leaderPath),
     View: Overview,
 };
@@ -32,38 +33,33 @@ function Overview({search}) {
     if (!summary) {
         return html`<${PageHeader} title="Overview"/><${Loading}/>`;
     }
-    const groups =
-        groupProblems(summary.Problems).filter(group => matches(search, groupTerms(group)));
-    const isEmpty = summary.Leader && summary.Complete && summary.Services === 0;
+    const isEmpty = summary.Leader && summary.Complete && summary.Services === 0
+        && !config.readOnly;
     return html`
         <${PageHeader} title=${headline(summary)} status=${problemStatus(summary)}
-            docs="concepts/health.md#health-summary"/>
+            current=${!summary.Leader} docs="concepts/health.md#health-summary"/>
         ${summary.Complete === false && html`<${FilteredNotice} items="problems"/>`}
         ${otherDatacenters().map(name => html`<${DatacenterError} key=${name} name=${name}/>`)}
         ${summary.Totals && html`<${Totals} summary=${summary}/>`}
         ${isEmpty && html`<${GettingStarted}/>`}
-        ${groups.length > 0 && html`
-            <${Section} title="Problems">
-                <${List} items=${groups}>
-                    ${group => html`<${ProblemCard} key=${groupKey(group)} group=${group}/>`}
-                <//>
-            <//>`}
+        <${Problems} problems=${summary.Problems} search=${search}/>
         <${RecentChanges} result=${query(HISTORY)} search=${search}/>`;
 }
 
-function headline({State, Message, Problems}) {
-    if (State === 'unknown') {
-        // Problems may exist that the token cannot see, so the headline must not be reassuring.
-        return 'Cluster health is unknown';
-    }
-    const isRepeatedBelow = Problems.some(problem => problem.Message === Message);
-    return firstLine(isRepeatedBelow ? Message.replace(/: .*/s, '') : Message);
+// If the state is unknown, problems may exist that the token cannot see, so the headline must not
+// be reassuring.
+const headline = ({State, Message}) =>
+    State === 'unknown' ? 'Cluster health is unknown' : firstLine(Message);
+
+const problemTerms = problem => [
+    problem.Title, problem.Detail, problem.Services, `is:${problemStatus(problem)}`,
+    problem.Causes.map(cause => [`node:${cause.Node}`, Object.values(cause)]),
+];
+
+function Problems({problems, search}) {
+    const matching = problems.filter(problem => !search || matches(search, problemTerms(problem)));
+    return html`<${ProblemSection} problems=${matching}/>`;
 }
-
-const groupKey = ({problem}) => `${problem.Kind} ${problem.Name || problem.Message}`;
-
-const groupTerms = ({problem, effects}) => [problem, ...effects].map(each =>
-    [each.Message, `is:${problemStatus(each)}`, each.Causes.map(Object.values)]);
 
 function DatacenterError({name}) {
     const {error} = query(leaderPath(name));
@@ -90,14 +86,14 @@ function Totals({summary}) {
     const allClear = summary.Complete
         ? {status: 'passing', detail: 'All healthy'}
         : {status: 'unknown', detail: 'Visible to you'};
-    const describe = (kind, words) => {
-        const statuses = summary.Problems.filter(each => each.Kind === kind).map(problemStatus);
+    const describe = (statuses, words) => {
         const counts = [...Map.groupBy(statuses, status => words[status])]
             .map(([word, group]) => `${group.length} ${word}`);
         return counts.length > 0
             ? {status: mostUrgent(statuses), detail: counts.join(', ')}
             : allClear;
     };
+    const nodeStatuses = [...unhealthyNodes().values()].map(node => node.status);
     const shortfall = (count, text) =>
         ({status: 'warning', detail: `${formatNumber(count)} ${text}`});
     const instances = PassingInstances < Instances
@@ -109,11 +105,12 @@ function Totals({summary}) {
     return html`
         <div class="totals">
             <${Total} label="Services" href="#/services" value=${summary.Services}
-                ...${describe('service', SERVICE_WORDS)}/>
+                ...${describe(serviceStates().map(problemStatus), SERVICE_WORDS)}/>
             <${Total} label="Instances" href="#/services" value=${Instances} ...${instances}/>
             <${Total} label="Nodes" href="#/nodes" value=${Nodes}
-                ...${describe('node', NODE_WORDS)}/>
-            <${Total} label="Servers" href="#/cluster" value=${Servers} ...${servers}/>
+                ...${describe(nodeStatuses, NODE_WORDS)}/>
+            <${Total} label="Servers" href="#/cluster" value=${Servers} ...${servers}
+                current=${!summary.Leader}/>
             <${FailureTolerance} summary=${summary}/>
         </div>`;
 }
@@ -121,7 +118,7 @@ function Totals({summary}) {
 function FailureTolerance({summary: {Leader, Totals: {FailureTolerance: tolerance}}}) {
     let state = {status: 'passing', detail: `${plural(tolerance, 'server')} can fail`};
     if (!Leader) {
-        state = {status: 'critical', detail: 'No leader'};
+        state = {status: 'critical', detail: 'No leader', current: true};
     } else if (tolerance === 0) {
         state = {status: 'warning', detail: 'No server can fail'};
     }
@@ -130,8 +127,8 @@ function FailureTolerance({summary: {Leader, Totals: {FailureTolerance: toleranc
             ...${state}/>`;
 }
 
-const Total = ({label, href, value, status, detail}) => html`
-    <a class="total card" href=${href}>
+const Total = ({label, href, value, status, detail, current}) => html`
+    <a class="total card ${current ? 'current' : ''}" href=${href}>
         <span class="total-label">${label}</span>
         <span class="total-value">${formatNumber(value)}</span>
         <span class="total-detail"><${Status} status=${status}/>${detail}</span>

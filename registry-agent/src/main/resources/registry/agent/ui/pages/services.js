@@ -1,13 +1,14 @@
 // The list of services.
-import {formatNumber} from '../lib/format.js';
+import {formatNumber, plural} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {matches, tagTerms} from '../lib/search.js';
 import {problemStatus, SERVERS_SERVICE} from '../lib/status.js';
-import {problemOf, query} from '../lib/store.js';
+import {query} from '../lib/store.js';
+import {serviceKey, serviceState, serviceStates} from '../lib/summary.js';
 import {ListResult, PageHeader} from '../components/page.js';
 import {StatusFilter} from '../components/status.js';
 import {statusColumn, Table} from '../components/table.js';
-import {ServiceLink, Tags} from '../components/text.js';
+import {Name, ServiceLink, Tags} from '../components/text.js';
 
 export const SERVICES = '/v1/internal/ui/services';
 
@@ -16,7 +17,7 @@ export const servicesPage = {
     watches: () => [SERVICES],
     View: ({search}) => html`
         <${PageHeader} title="Services" docs="guides/register-services.md"/>
-        <${ListResult} result=${query(SERVICES)} items="services" resource="service"
+        <${ListResult} result=${allServices()} items="services" resource="service"
             empty="No services are registered.">
             ${() => html`
                 <${StatusFilter} statuses=${matchingServices('').map(row => row.status)}
@@ -25,12 +26,21 @@ export const servicesPage = {
         <//>`,
 };
 
+/** Returns the catalog's services, and the services that are down because they disappeared. */
+function allServices() {
+    const result = query(SERVICES);
+    const registered = new Set(result.data?.map(service => serviceKey(service.Name)));
+    const disappeared = serviceStates()
+        .filter(state => state.Instances === 0 && !registered.has(serviceKey(state.Name)))
+        .map(({Name}) => ({Name, InstanceCount: 0, Nodes: []}));
+    return result.data ? {...result, data: [...result.data, ...disappeared]} : result;
+}
+
 /** Returns the rows for {@link ServiceTable}. The page must watch {@link SERVICES}. */
 export function matchingServices(search) {
-    return (query(SERVICES).data ?? []).map(service => {
-        const problem = problemOf('service', service.Name);
-        const passing = problem?.Healthy ?? service.InstanceCount;
-        return {...service, status: problemStatus(problem), passing};
+    return (allServices().data ?? []).map(service => {
+        const state = serviceState(service.Name);
+        return {...service, state, status: problemStatus(state)};
     }).filter(({Name, Tags, Nodes, status}) =>
         matches(search, Name, `is:${status}`, tagTerms(Tags), Nodes.map(node => `node:${node}`)));
 }
@@ -47,13 +57,12 @@ const COLUMNS = [
             ${row.Name === SERVERS_SERVICE && html` <small>built-in</small>`}`,
     },
     {
-        label: 'Instances',
-        width: '2fr',
-        sortKey: row => row.InstanceCount,
-        cell: ({status, passing, InstanceCount}) => html`
-            <span class=${status === 'passing' ? null : `colored ${status}`}>
-                ${formatNumber(passing)} of ${formatNumber(InstanceCount)} passing
-            </span>`,
+        label: 'Health',
+        width: '4fr',
+        sortKey: row => row.state?.Healthy ?? row.InstanceCount,
+        cell: ({state, status, InstanceCount}) => state
+            ? html`<span class="colored ${status}"><${Name} text=${state.Detail}/></span>`
+            : `${formatNumber(InstanceCount)} of ${plural(InstanceCount, 'instance')} passing`,
     },
     {
         label: 'Nodes',
@@ -61,7 +70,7 @@ const COLUMNS = [
         sortKey: row => row.Nodes.length,
         cell: row => row.Nodes.length,
     },
-    {label: 'Tags', width: '4fr', cell: row => html`<${Tags} tags=${row.Tags}/>`},
+    {label: 'Tags', width: '3fr', cell: row => html`<${Tags} tags=${row.Tags}/>`},
 ];
 
 export const ServiceTable = ({rows}) =>
