@@ -58,12 +58,17 @@ final class IdentitySimulation {
     final List<SimulatedHost> hosts = new ArrayList<>();
     final SimulatedRaft raft = new SimulatedRaft(this);
     final SimulatedGossip gossip = new SimulatedGossip(this);
+    final RecordedSteps steps = new RecordedSteps(this);
     final List<String> trace = new ArrayList<>();
 
     /** The recoveries that the old cluster may ignore, determined without the rules under test. */
     final Set<Recovery> excused = new HashSet<>();
 
     final List<Recovery> recoveries = new ArrayList<>();
+
+    /** When an operator last removed each live server, by Raft ID. */
+    final Map<String, Long> removedNanos = new HashMap<>();
+
     List<String> dns = List.of();
     long now;
 
@@ -119,6 +124,15 @@ final class IdentitySimulation {
     }
 
     void start(SimulatedHost host) {
+        steps.add(
+                "start",
+                host,
+                host.isServer ? "server" : "client",
+                host.name,
+                host.nodeId,
+                host.address,
+                host.expect,
+                host.join);
         Disk disk = host.disk;
         boolean hasSeeds =
                 !disk.remembered.isEmpty()
@@ -192,6 +206,7 @@ final class IdentitySimulation {
         for (int round = 0; ; round++) {
             check(round < MAX_ACTIONS_PER_ROUND, "the rules never come to rest");
             ClusterView view = view(host, responses);
+            process.view = view;
             process.status = view.status();
             process.mayVote = view.mayVote();
             if (!perform(host, ClusterRules.next(view, () -> newId("cluster")))) {
@@ -268,6 +283,8 @@ final class IdentitySimulation {
             levels.put(server.raftId(), 1);
         }
         Set<String> alive = responsive(host, disk.voters());
+        Set<String> leavers = new HashSet<>(alive);
+        leavers.removeIf(raftId -> !raft.connect(host, raftId).process.isLeaving);
         Map<String, Duration> ready =
                 process.timers.measureReadiness(
                         disk.learners(), responsive(host, disk.learners()), sinceLastContact, now);
@@ -275,7 +292,7 @@ final class IdentitySimulation {
                 status,
                 disk.learners(),
                 new ClusterView.Leadership(
-                        true, alive, Set.of(), sinceLastContact, ready, levels, alive, false));
+                        true, alive, leavers, sinceLastContact, ready, levels, alive, false));
     }
 
     Set<String> responsive(SimulatedHost leader, Iterable<String> raftIds) {
@@ -302,10 +319,13 @@ final class IdentitySimulation {
                 return false;
             }
             case Action.ChangeMembers(var changes) -> {
-                int before = disk.voters().size();
+                var before = new HashSet<>(disk.voters());
+                int count = before.size();
                 changes.forEach(change -> raft.change(host, change));
+                before.removeAll(disk.voters());
                 check(
-                        disk.voters().size() >= Math.min(before, 3),
+                        disk.voters().size() >= Math.min(count, 3)
+                                || before.stream().allMatch(raftId -> hasLeft(host, raftId)),
                         "Autopilot left fewer than three voters");
                 return false;
             }
@@ -351,6 +371,18 @@ final class IdentitySimulation {
             }
         }
         return true;
+    }
+
+    private static boolean hasLeft(SimulatedHost leader, String raftId) {
+        ClusterView view = requireNonNull(requireNonNull(leader.process).view);
+        return view.raft().leadership().leavers().contains(raftId)
+                || view.notes()
+                        .server(raftId)
+                        .flatMap(view::member)
+                        .filter(member ->
+                                member.state() == MembershipView.State.LEAVING
+                                        || member.state() == MembershipView.State.LEFT)
+                        .isPresent();
     }
 
     /** Checks that a server does not set aside the only copy of an acknowledged write. */

@@ -3,11 +3,13 @@ package registry.server.autopilot;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -15,6 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.ServerStatus;
 import registry.server.autopilot.IdentitySimulation.Bug;
+import registry.server.leader.ClusterMembers;
 
 /**
  * Runs random sequences of operator actions in {@link IdentitySimulation}, and checks that the
@@ -22,7 +25,8 @@ import registry.server.autopilot.IdentitySimulation.Bug;
  * {@code -Dregistry.sequences} the number of sequences.
  */
 class IdentitySimulationTest {
-    private static final int MAX_ACTIONS = 12;
+    /** The time in which a live server that an operator has removed becomes a voter again. */
+    private static final Duration READMISSION_TIMEOUT = Duration.ofSeconds(90);
 
     @Test
     void randomSequencesKeepOneHistoryAndConverge() {
@@ -50,21 +54,15 @@ class IdentitySimulationTest {
         long first = Long.getLong("registry.seed", 1);
         for (long seed = first; seed < first + sequences; seed++) {
             var world = new IdentitySimulation(seed, bug);
-            var operator = new SimulatedOperator(world);
-            operator.install();
-            for (int actions = 1 + world.random.nextInt(MAX_ACTIONS); actions > 0; actions--) {
-                operator.act();
-            }
-            operator.heal();
-            if (world.random.nextBoolean()) {
-                operator.startStopped();
-            }
-            world.hasWrites = false;
+            new SimulatedOperator(world).runSequence();
             world.run(60);
             running(world, host -> !host.isServer).forEach(host -> checkClient(world, host));
-            // A server that an operator has removed waits a minute before it can become a learner.
-            world.run(30);
             running(world, host -> host.isServer).forEach(host -> checkServer(world, host));
+            running(world, SimulatedHost::isLeader).forEach(host -> checkStatus(world, host));
+            if (!world.removedNanos.isEmpty()) {
+                world.run(30);
+                running(world, host -> host.isServer).forEach(host -> checkServer(world, host));
+            }
         }
     }
 
@@ -131,21 +129,30 @@ class IdentitySimulationTest {
                     world.check(leader == null, "a clone does not join its cluster");
             case SUSPENDED ->
                     world.check(leader == null, "a server stays suspended despite a leader");
-            case EMPTY ->
-                    world.check(
-                            leaders.size() != 1
-                                    || status.vote().isCast()
-                                    || pool.stream()
-                                            .anyMatch(each ->
-                                                    each.isServing()
-                                                            && !each.clusterId()
-                                                                    .equals(
-                                                                            leaders.getFirst()
-                                                                                    .clusterId())),
-                            "an empty server does not join the only cluster");
-            case ACTIVE -> {
+            case EMPTY -> {
+                // The servers of a former cluster poll this one, even if they do not gossip with
+                // it.
+                Set<String> callers = requireNonNull(host.process).callers;
+                Stream<ServerStatus> polling =
+                        running(world, other -> callers.contains(other.address)).stream()
+                                .map(SimulatedHost::status);
+                long clusters =
+                        Stream.concat(pool.stream(), polling)
+                                .filter(ServerStatus::isServing)
+                                .map(ServerStatus::clusterId)
+                                .distinct()
+                                .count();
                 world.check(
-                        leader == null || leader.raft().voters().contains(status.raftId()),
+                        leaders.size() != 1 || status.vote().isCast() || clusters > 1,
+                        "an empty server does not join the only cluster");
+            }
+            case ACTIVE -> {
+                Long removed = world.removedNanos.get(status.raftId());
+                world.check(
+                        leader == null
+                                || leader.raft().voters().contains(status.raftId())
+                                || removed != null
+                                        && world.now - removed < READMISSION_TIMEOUT.toNanos(),
                         "a server does not become a voter");
                 checkQuorum(world, host, pool, leader != null);
                 world.check(
@@ -159,6 +166,32 @@ class IdentitySimulationTest {
                         "a reinstalled server does not join its former cluster");
             }
         }
+    }
+
+    /** Checks that a leader's health summary reports exactly the other histories in its pool. */
+    private static void checkStatus(IdentitySimulation world, SimulatedHost leader) {
+        var consensus = new FakeConsensus();
+        consensus.clusterId = leader.disk.clusterId;
+        consensus.ancestry = leader.disk.notes.ancestry();
+        var members = List.copyOf(requireNonNull(leader.process).members.values());
+        Set<String> reported =
+                new ClusterMembers(consensus)
+                        .foreign(members).stream()
+                                .filter(MembershipView.Peer::server)
+                                .map(MembershipView.Peer::clusterId)
+                                .collect(Collectors.toSet());
+        Set<String> otherHistories =
+                pool(world, leader).stream()
+                        .filter(each -> each.phase().isMember() && each.raft().lastIndex() > 0)
+                        .map(ServerStatus::clusterId)
+                        .filter(clusterId -> !clusterId.equals(leader.disk.clusterId))
+                        .collect(Collectors.toSet());
+        world.check(
+                reported.containsAll(otherHistories),
+                "status does not report two histories in contact");
+        world.check(
+                otherHistories.containsAll(reported),
+                "status reports a second cluster that has no history");
     }
 
     private static void checkQuorum(

@@ -18,7 +18,7 @@ import registry.rpc.membership.MembershipView.State;
 /**
  * A model of gossip. Two agents are linked if one is at a join address of the other, or at the
  * address where the other remembers its node ID. Linked agents form a pool, whose members all list
- * each other. A member that is no longer in the pool is marked as failed after a delay.
+ * each other. A member that is no longer in the pool is marked as failed or left after a delay.
  */
 record SimulatedGossip(IdentitySimulation world) {
     static final int RPC_PORT = 8300;
@@ -64,7 +64,7 @@ record SimulatedGossip(IdentitySimulation world) {
                 ip(host.address),
                 host.isServer,
                 RPC_PORT,
-                State.ALIVE,
+                requireNonNull(host.process).isLeaving ? State.LEAVING : State.ALIVE,
                 NO_TAGS,
                 metadata);
     }
@@ -91,7 +91,7 @@ record SimulatedGossip(IdentitySimulation world) {
         }
         for (var entry : process.members.entrySet()) {
             Peer old = entry.getValue();
-            if (old.state() == State.ALIVE
+            if ((old.state() == State.ALIVE || old.state() == State.LEAVING)
                     && world.now - process.lastSeen.getOrDefault(old.name(), 0L)
                             >= FAILURE_TIMEOUT.toNanos()) {
                 entry.setValue(
@@ -101,7 +101,7 @@ record SimulatedGossip(IdentitySimulation world) {
                                 old.address(),
                                 old.server(),
                                 RPC_PORT,
-                                State.FAILED,
+                                old.state() == State.ALIVE ? State.FAILED : State.LEFT,
                                 NO_TAGS,
                                 old.metadata()));
                 hasChanged = true;

@@ -157,10 +157,12 @@ final class SimulatedHost {
 
         final Set<String> callers = new TreeSet<>();
         boolean isDiscoveryFinished;
+        boolean isLeaving;
         boolean runsRaft;
         boolean mayVote;
         long electedNanos;
         @Nullable SimulatedHost leader;
+        @Nullable ClusterView view;
         @Nullable ServerStatus status;
         @Nullable ClusterSelector selector;
         boolean isSettled;

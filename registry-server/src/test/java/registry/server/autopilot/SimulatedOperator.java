@@ -4,10 +4,13 @@ import static java.util.Objects.requireNonNull;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import registry.rpc.membership.ClusterNotes.Server;
+import registry.rpc.membership.ClusterSelector;
 import registry.server.raft.MemberChange;
 
 /**
@@ -16,6 +19,7 @@ import registry.server.raft.MemberChange;
  */
 final class SimulatedOperator {
     private static final int MAX_HOSTS = 6;
+    private static final int MAX_ACTIONS = 12;
     private static final int[] PAUSE_SECONDS = {0, 0, 1, 3, 8, 20, 40};
 
     private final IdentitySimulation world;
@@ -29,8 +33,22 @@ final class SimulatedOperator {
         this.hosts = world.hosts;
     }
 
+    /** Installs a cluster, takes random actions, heals the network and stops the writes. */
+    void runSequence() {
+        install();
+        for (int actions = 1 + random.nextInt(MAX_ACTIONS); actions > 0; actions--) {
+            act();
+        }
+        heal();
+        if (random.nextBoolean()) {
+            startStopped();
+        }
+        world.hasWrites = false;
+        world.steps.add("check");
+    }
+
     /** Installs one, three or five servers and a client, and waits until the cluster has formed. */
-    void install() {
+    private void install() {
         int size = List.of(1, 3, 3, 3, 5).get(random.nextInt(5));
         boolean firstBootstraps = size == 1 || random.nextInt(3) == 0;
         List<String> all = new ArrayList<>();
@@ -46,13 +64,14 @@ final class SimulatedOperator {
                 0);
         world.log("install " + hosts);
         hosts.forEach(world::start);
+        world.steps.add("ready");
         world.run(30);
     }
 
     /** Takes one random action, and lets a random time pass. */
-    void act() {
-        switch (random.nextInt(20)) {
-            case 0, 1 -> with("stop", host -> host.process != null, host -> host.process = null);
+    private void act() {
+        switch (random.nextInt(22)) {
+            case 0, 1 -> with("stop", host -> host.process != null, this::kill);
             case 2 -> with("restart", _ -> true, this::restart);
             case 3 -> with("reinstall", _ -> true, this::reinstall);
             case 4 ->
@@ -104,6 +123,7 @@ final class SimulatedOperator {
                             "override",
                             host -> host.disk.hasSuspensionFile,
                             host -> {
+                                world.steps.add("override", host);
                                 host.disk.hasSuspensionFile = false;
                                 world.recoveries.stream()
                                         .filter(recovery ->
@@ -124,18 +144,32 @@ final class SimulatedOperator {
             case 16 -> with("point clients at", host -> host.isServer, this::repoint);
             case 17 -> with("remove a peer of", SimulatedHost::isLeader, this::removePeer);
             case 18 -> rebuild();
+            case 19 -> with("leave", host -> host.process != null, this::leave);
+            case 20 ->
+                    with(
+                            "transfer the leadership of",
+                            SimulatedHost::isLeader,
+                            leader -> {
+                                world.steps.add("transfer-leader", leader);
+                                world.raft.transferLeadership(leader);
+                            });
             default -> startStopped();
         }
         world.hasWrites = random.nextInt(3) > 0;
-        world.run(PAUSE_SECONDS[random.nextInt(PAUSE_SECONDS.length)]);
+        pause(PAUSE_SECONDS[random.nextInt(PAUSE_SECONDS.length)]);
     }
 
-    void heal() {
+    private void pause(int seconds) {
+        world.steps.add(world.hasWrites ? "write" : "wait", seconds);
+        world.run(seconds);
+    }
+
+    private void heal() {
         world.log("heal");
         hosts.forEach(host -> host.side = 0);
     }
 
-    void startStopped() {
+    private void startStopped() {
         world.log("start the stopped hosts");
         hosts.stream().filter(host -> host.process == null).forEach(world::start);
     }
@@ -175,12 +209,39 @@ final class SimulatedOperator {
     private SimulatedHost copy(SimulatedHost original) {
         SimulatedHost copy = add(true, original.join, original.expect);
         copy.disk = original.disk.copy();
+        world.steps.add("copy", copy, original);
         return copy;
     }
 
+    private void kill(SimulatedHost host) {
+        if (host.process != null) {
+            world.steps.add("kill", host);
+            host.process = null;
+        }
+    }
+
     private void restart(SimulatedHost host) {
-        host.process = null;
+        kill(host);
         world.start(host);
+    }
+
+    private void wipe(SimulatedHost host) {
+        kill(host);
+        world.steps.add("wipe", host);
+        host.disk = new SimulatedHost.Disk();
+    }
+
+    /** Mirrors {@code registry leave}, which also makes the agent forget the other members. */
+    private void leave(SimulatedHost host) {
+        world.steps.add("leave", host);
+        if (host.isLeader()) {
+            world.raft.transferLeadership(host);
+        }
+        requireNonNull(host.process).isLeaving = true;
+        world.run(2);
+        host.process = null;
+        host.disk.remembered = Map.of();
+        host.disk.selection = ClusterSelector.Selection.NONE;
     }
 
     /** Gives a host a new address, and sometimes updates the join addresses that led to it. */
@@ -203,7 +264,7 @@ final class SimulatedOperator {
     }
 
     private void reinstall(SimulatedHost host) {
-        host.disk = new SimulatedHost.Disk();
+        wipe(host);
         if (random.nextBoolean()) {
             host.nodeId = world.newId("n");
         }
@@ -218,25 +279,26 @@ final class SimulatedOperator {
         world.log("OPERATOR rebuild all servers");
         List<SimulatedHost> servers = hosts.stream().filter(host -> host.isServer).toList();
         for (SimulatedHost host : servers) {
-            host.process = null;
-            host.disk = new SimulatedHost.Disk();
+            wipe(host);
             host.nodeId = world.newId("n");
         }
         servers.forEach(world::start);
     }
 
     private void recover(SimulatedHost host) {
+        kill(host);
+        world.steps.add("peers.json", host);
         host.disk.hasPeersFile = true;
-        restart(host);
+        world.start(host);
     }
 
     private void recoverAfterOutage(SimulatedHost survivor) {
-        hosts.forEach(host -> host.process = null);
+        hosts.forEach(this::kill);
         if (random.nextBoolean()) {
             move(survivor);
         }
         recover(survivor);
-        world.run(9);
+        pause(9);
         if (random.nextBoolean()) {
             startStopped();
         }
@@ -249,7 +311,7 @@ final class SimulatedOperator {
                 add(true, isStray ? List.of() : List.of(next.address), isStray ? 1 : 0);
         world.start(added);
         if (isStray && random.nextBoolean()) {
-            world.run(3);
+            pause(3);
             added.join = List.of(next.address);
             restart(added);
         }
@@ -273,7 +335,13 @@ final class SimulatedOperator {
         String raftId = voters.get(random.nextInt(voters.size()));
         Set<String> alive = world.responsive(leader, voters);
         if (VoterChangePlanner.hasQuorumWithout(raftId, Set.copyOf(voters), alive)) {
+            String address =
+                    raftId.equals(leader.disk.raftId)
+                            ? leader.address
+                            : leader.disk.notes.server(raftId).map(Server::address).orElse("-");
+            world.steps.add("remove-peer", leader, address);
             if (alive.contains(raftId)) {
+                world.removedNanos.put(raftId, world.now);
                 requireNonNull(leader.process).timers.onRemoved(raftId, world.now);
             }
             world.raft.change(leader, new MemberChange.RemoveVoter(raftId));

@@ -103,6 +103,23 @@ final class SimulatedRaft {
         }
     }
 
+    /** Makes a leader step down, and lets a voter that it selects campaign first. */
+    void transferLeadership(SimulatedHost leader) {
+        ClusterView view = requireNonNull(requireNonNull(leader.process).view);
+        List<String> targets =
+                LeaderRules.transferTargets(view, world.responsive(leader, leader.disk.voters()));
+        if (!targets.isEmpty()) {
+            stepDown(leader);
+            campaign(requireNonNull(connect(leader, targets.getFirst())));
+        }
+    }
+
+    private void stepDown(SimulatedHost leader) {
+        world.hosts.stream()
+                .filter(host -> host.process != null && host.process.leader == leader)
+                .forEach(host -> requireNonNull(host.process).leader = null);
+    }
+
     private void campaign(SimulatedHost candidate) {
         List<String> voters = candidate.disk.voters();
         SimulatedHost.Process process = requireNonNull(candidate.process);
@@ -205,9 +222,7 @@ final class SimulatedRaft {
         }
         if (acknowledged <= last.voters().size() / 2
                 || !last.voters().contains(leader.disk.raftId)) {
-            world.hosts.stream()
-                    .filter(host -> host.process != null && host.process.leader == leader)
-                    .forEach(host -> requireNonNull(host.process).leader = null);
+            stepDown(leader);
         }
     }
 }
