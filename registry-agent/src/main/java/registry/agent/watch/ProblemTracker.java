@@ -119,14 +119,13 @@ final class ProblemTracker {
     void observe(JsonNode summary) {
         headline = summary.path("Message").asText();
         if (!summary.path("Leader").asBoolean()) {
-            JsonNode problems = summary.path("Problems");
-            // A server that waits for an operator reports only its reason for waiting.
-            JsonNode cause =
-                    problems.valueStream()
-                            .filter(problem -> problem.path("Kind").asText().equals("no_leader"))
-                            .findFirst()
-                            .orElse(problems.path(0));
-            observeOnly(Problem.of(CLUSTER_ID, cause));
+            summary.path("Problems")
+                    .valueStream()
+                    .filter(problem -> problem.path("Kind").asText().equals("no_leader"))
+                    .findFirst()
+                    .ifPresentOrElse(
+                            problem -> observeOnly(Problem.of(CLUSTER_ID, problem)),
+                            () -> observeFailure(headline));
             return;
         }
         Set<String> unhealthyServices =
