@@ -91,7 +91,12 @@ final class NotificationsIT {
             first.spawn();
             second.restart();
             first.awaitReady();
-            await().atMost(TIMEOUT).until(() -> second.cli("status", "-token=" + ROOT).exit() == 0);
+            put(
+                    second,
+                    "/v1/agent/service/register",
+                    "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\", \"Status\": \"passing\"}}");
+            await().atMost(TIMEOUT)
+                    .until(() -> second.cli("why", "web", "-token=" + ROOT).exit() == 0);
             String token = createToken(second);
             for (String receiver : List.of("hooks.slack.com", "ntfy.sh")) {
                 Files.writeString(
@@ -112,10 +117,7 @@ final class NotificationsIT {
                     "curl -fsS -H Content-Type:application/json -d @- " + webhookUrl("/cli"));
             awaitMessage("Cluster is healthy");
 
-            put(
-                    second,
-                    "/v1/agent/service/register",
-                    "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\"}}");
+            put(second, "/v1/agent/check/fail/service:web", "");
             awaitMessage("[DOWN] web is down");
             put(second, "/v1/agent/check/pass/service:web", "");
             awaitMessage("[RESOLVED] web is down");

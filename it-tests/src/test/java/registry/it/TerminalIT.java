@@ -147,7 +147,38 @@ final class TerminalIT {
 
     @Test
     void whyExitsWithUnknownForMisspelledService() {
-        assertThat(run("why", "wbe").exit()).isEqualTo(3);
+        Launcher.Result result = run("why", "wbe");
+        assertThat(result.exit()).isEqualTo(3);
+        assertThat(result.err()).contains("Did you mean \"web\"?");
+    }
+
+    @Test
+    void statusAndWhyAgreeUntilDepartedNodeIsDismissed() throws Exception {
+        put(
+                "/v1/catalog/register",
+                """
+                {"Node": "db1", "Address": "192.0.2.1", "Service": {"Service": "db", "Port": 5432}}
+                """);
+        assertThat(cli("services", "list")).containsPattern("db +db +db1 +192.0.2.1:5432 +passing");
+        assertThat(cli("services", "list", "db").lines()).hasSize(2);
+        assertThat(cli("why", "db1")).startsWith("Node db1 is healthy: 1 instance, 0 checks");
+
+        put("/v1/catalog/deregister", "{\"Node\": \"db1\"}");
+        for (String command : List.of("status", "why db", "why db1")) {
+            Launcher.Result result = run(command.split(" "));
+            assertThat(result.out()).contains("Node db1 has left", "registry dismiss node:db1");
+            assertThat(result.exit()).as(command).isEqualTo(2);
+        }
+
+        cli("dismiss", "node:db1");
+        assertThat(run("status").out()).doesNotContain("db1");
+        assertThat(run("why", "db").exit()).isEqualTo(3);
+        assertThat(run("dismiss", "node:db1").exit()).isEqualTo(1);
+    }
+
+    private static void put(String path, String body) throws Exception {
+        var response = agent.client().put(path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
     @Test
