@@ -130,6 +130,8 @@ class ExtremeValuesTest {
                     "DELETE /v1/operator/raft/peer",
                     "POST /v1/operator/raft/transfer-leader",
                     "PUT /v1/acl/replication",
+                    // Dismissal needs the ID of a current problem.
+                    "PUT /v1/health/dismiss/",
                     // Login needs a signed JWT, and logout needs a token from a login. LoginTest
                     // covers both routes.
                     "POST /v1/acl/login",
