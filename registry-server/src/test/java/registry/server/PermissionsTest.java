@@ -44,7 +44,7 @@ import registry.server.txn.TxnEndpoint;
  */
 class PermissionsTest {
     private static final String DENIED = "Permission denied";
-    private static final String ALL =
+    static final String ALL =
             Stream.of("agent", "event", "key", "node", "query", "service", "session")
                             .map(resource -> resource + "_prefix \"\" { policy = \"write\" }\n")
                             .collect(Collectors.joining())
@@ -279,7 +279,7 @@ class PermissionsTest {
         assertThat(covered).isEqualTo(offered);
     }
 
-    private static Authorizer resolve(State state, String rules) {
+    static Authorizer resolve(State state, String rules) {
         return new Authorizer("accessor", CompiledPolicy.of(Rule.parse(rules), false));
     }
 

@@ -111,13 +111,17 @@ public final class HealthHistoryTable {
     /**
      * Records the state of a service, unless the latest entry already has this state and reason.
      * Also ignores a change that is older than the latest entry, so that an evaluation that was in
-     * progress during a dismissal cannot undo it.
+     * progress during a dismissal cannot undo it. An entry from the future, which a leader with a
+     * wrong clock wrote, does not have this effect.
      */
     static void recordServiceState(Tx tx, CatalogOp.StateChange change) {
         var entries = tx.table(CHANGES).group(BY_SUBJECT, stateSubject(change.service()));
         HealthChange latest = entries.isEmpty() ? null : entries.get(entries.lastKey());
+        Instant now = tx.wallClock();
         if (latest != null
                 && (change.time().isBefore(latest.time())
+                                && now != null
+                                && !latest.time().isAfter(now)
                         || latest.to().equals(change.state())
                                 && latest.output().equals(change.reason()))) {
             return;

@@ -16,7 +16,7 @@ import registry.api.json.Json;
 /**
  * The last status report that a registry-haproxy process published in the KV store.
  *
- * @param stopped whether this is the final report of a process that was asked to stop
+ * @param stopped whether this is the final report of a process that stopped normally
  */
 record HaproxyReport(
         String node,

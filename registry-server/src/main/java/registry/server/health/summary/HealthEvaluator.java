@@ -262,7 +262,7 @@ final class HealthEvaluator {
         return service == null || service.health().state() != HEALTHY;
     }
 
-    /** What the failure or departure of one node explains. */
+    /** The services and HAProxy problems that one failed or departed node explains. */
     private static final class NodeImpact {
         final String node;
         final Map<String, ServiceState> services = new TreeMap<>();

@@ -20,7 +20,7 @@ import registry.api.HealthSummary.Problem;
 import registry.api.KvPair;
 
 /**
- * An HAProxy instance: its last report, and what is known about it now.
+ * An HAProxy instance: its last report and its current status.
  *
  * @param pair the KV entry that holds the report
  * @param since when it entered this status, or null if unknown

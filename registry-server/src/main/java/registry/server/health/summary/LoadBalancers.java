@@ -115,10 +115,14 @@ final class LoadBalancers {
         }
         Instant restartedAt =
                 report.stopped() ? silentSince : serfHealth == null ? null : serfHealth.since();
+        // The report's time comes from its host's clock, which must not extend the grace period.
         boolean isResuming =
                 !isAgentGone
                         && restartedAt != null
-                        && restartedAt.isAfter(observed.now().minus(RESTART_GRACE_PERIOD));
+                        && Duration.between(restartedAt, observed.now())
+                                        .abs()
+                                        .compareTo(RESTART_GRACE_PERIOD)
+                                < 0;
         return new LoadBalancer(
                 pair,
                 report,

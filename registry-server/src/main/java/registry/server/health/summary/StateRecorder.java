@@ -35,7 +35,8 @@ final class StateRecorder {
     /** Shorter states are not recorded. An example is a new instance before its first check. */
     private static final Duration MIN_STATE_DURATION = Duration.ofSeconds(1);
 
-    private static final int MAX_CHANGES_PER_COMMAND = 200;
+    /** The limit for one command and for one evaluation. Further changes stay pending. */
+    private static final int MAX_CHANGES = 200;
 
     /** Longer names do not fit in a history entry together with the entry's other fields. */
     private static final int MAX_NAME_LENGTH = HealthHistoryTable.MAX_NAMES_LENGTH - 64;
@@ -70,7 +71,8 @@ final class StateRecorder {
             if (first == null || !first.change().state().equals(change.state())) {
                 first = new Pending(change, nowNanos);
             }
-            if (nowNanos - first.foundAtNanos() >= MIN_STATE_DURATION.toNanos()) {
+            if (nowNanos - first.foundAtNanos() >= MIN_STATE_DURATION.toNanos()
+                    && confirmed.size() < MAX_CHANGES) {
                 Instant time = Collections.min(List.of(first.change().time(), change.time()));
                 confirmed.add(
                         new StateChange(change.service(), change.state(), time, change.reason()));
@@ -94,12 +96,13 @@ final class StateRecorder {
                 // A partial recovery starts now, although the remaining failures are older.
                 boolean isRecovery = recorded != null && isWorse(recorded.to(), health.state());
                 Instant since = health.since();
-                Instant time = isRecovery || since == null || since.isAfter(now) ? now : since;
+                Instant time =
+                        isRecovery || since == null || since.isBefore(Instant.EPOCH) ? now : since;
                 changes.add(
                         new StateChange(
                                 health.name(),
                                 health.state().jsonValue(),
-                                notBefore(recorded, time),
+                                clamp(time, recorded, now),
                                 HealthChange.firstLine(service.reason())));
             }
         }
@@ -109,7 +112,7 @@ final class StateRecorder {
                     && !evaluation.services().containsKey(Keys.fold(name))) {
                 String reason =
                         evaluation.hasExpired(name) ? ServiceEvaluator.EXPIRED : "deregistered";
-                changes.add(new StateChange(name, "", notBefore(recorded, now), reason));
+                changes.add(new StateChange(name, "", now, reason));
             }
         }
         return changes;
@@ -120,8 +123,10 @@ final class StateRecorder {
                 .anyMatch(each -> each.jsonValue().equals(recorded) && each.isWorseThan(other));
     }
 
-    private static Instant notBefore(@Nullable HealthChange recorded, Instant time) {
-        return recorded != null && time.isBefore(recorded.time()) ? recorded.time() : time;
+    /** Limits a time from another host's clock to the period since the previous entry. */
+    private static Instant clamp(Instant time, @Nullable HealthChange previous, Instant now) {
+        Instant start = previous != null && time.isBefore(previous.time()) ? previous.time() : time;
+        return start.isAfter(now) ? now : start;
     }
 
     /**
@@ -148,12 +153,7 @@ final class StateRecorder {
                             .map(name -> evaluation.services().get(Keys.fold(name)))
                             .filter(service -> service != null && service.health().instances() == 0)
                             .map(service -> service.health().name())
-                            .map(name ->
-                                    new StateChange(
-                                            name,
-                                            "",
-                                            notBefore(evaluation.history().state(name), now),
-                                            ServiceEvaluator.DISMISSED))
+                            .map(name -> new StateChange(name, "", now, ServiceEvaluator.DISMISSED))
                             .toList());
         }
         if (problem.subject() != Subject.SERVICE) {
@@ -165,8 +165,8 @@ final class StateRecorder {
     }
 
     private void propose(List<StateChange> changes) {
-        for (int start = 0; start < changes.size(); start += MAX_CHANGES_PER_COMMAND) {
-            int end = Math.min(changes.size(), start + MAX_CHANGES_PER_COMMAND);
+        for (int start = 0; start < changes.size(); start += MAX_CHANGES) {
+            int end = Math.min(changes.size(), start + MAX_CHANGES);
             proposer.propose(new CatalogOp.RecordServiceStates(changes.subList(start, end)));
         }
     }

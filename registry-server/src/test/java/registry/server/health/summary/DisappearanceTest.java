@@ -119,14 +119,52 @@ class DisappearanceTest {
     void evaluationInProgressDoesNotUndoDismissal() {
         register("a", "db", "passing");
         removeNode("a");
+        elapsed = Duration.ofSeconds(-2);
         HealthEvaluator before = evaluator();
         recorder.record(before, now(), 0);
-        elapsed = Duration.ofSeconds(1);
+        elapsed = Duration.ofSeconds(-1);
         dismiss("node:a");
 
         recorder.record(before, now(), SECOND_NANOS);
 
         assertThat(problems()).isEmpty();
+    }
+
+    @Test
+    void recordsCorrectTimesAfterLeaderClockWasAhead() {
+        register("a", "web", "critical");
+        record();
+        register("a", "web", "passing");
+        elapsed = Duration.ofDays(365);
+        record();
+        elapsed = Duration.ZERO;
+        register("a", "web", "critical");
+        record();
+
+        assertThat(history("web")).containsExactly("healthy>down", "down>healthy", "healthy>down");
+        assertThat(evaluator().history().state("web").time()).isBeforeOrEqualTo(now());
+    }
+
+    @Test
+    void reportsStoppedRegistryHaproxyWhoseClockIsAhead() {
+        register("a", "web", "passing");
+        elapsed = Duration.ofHours(1);
+        publish("lb", "\"stopped\":true,\"serving\":true,", false);
+        elapsed = Duration.ZERO;
+
+        assertThat(problems()).containsExactly("haproxy_not_reporting degraded [web]");
+    }
+
+    @Test
+    void recordsManyChangesInSeveralEvaluations() {
+        for (int i = 0; i < 201; i++) {
+            register("a", "web" + i, "critical");
+        }
+        record();
+        assertThat(evaluator().history().states()).hasSize(200);
+
+        recorder.record(evaluator(), now(), 2 * SECOND_NANOS);
+        assertThat(evaluator().history().states()).hasSize(201);
     }
 
     @Test
