@@ -67,6 +67,11 @@ final class NamespaceSockets implements AutoCloseable {
                 () -> ServerSocketChannel.open(StandardProtocolFamily.INET).bind(address));
     }
 
+    /** Opens an unconnected TCP socket in the namespace. */
+    SocketChannel openSocketChannel() throws IOException {
+        return callInNamespace(() -> SocketChannel.open(StandardProtocolFamily.INET));
+    }
+
     /** Opens a UDP socket in the namespace. */
     DatagramChannel openDatagramChannel() throws IOException {
         return callInNamespace(() -> DatagramChannel.open(StandardProtocolFamily.INET));

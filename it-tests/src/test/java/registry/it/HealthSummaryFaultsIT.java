@@ -10,10 +10,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -27,10 +25,9 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
 /**
- * Injects one fault at a time into a cluster of five agents. For each fault, both {@code registry
- * status} and the headline of an already open web UI must describe the impact on services. After
- * recovery, the cluster must be reported as healthy. The test prints how long the web UI took to
- * show each fault.
+ * Tests the wording of {@code registry status} and of an already open web UI for maintenance,
+ * warnings, flapping, failed servers and denied registrations. {@code DiagnosisIT} covers the
+ * faults that make requests fail.
  */
 @Tag("soak")
 @Timeout(180)
@@ -52,9 +49,6 @@ final class HealthSummaryFaultsIT {
      * backend responds successfully.
      */
     private static volatile String backendError = "";
-
-    /** The latch that blocks the backend's responses, or null if they are not blocked. */
-    private static volatile CountDownLatch responseLatch;
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
@@ -78,7 +72,6 @@ final class HealthSummaryFaultsIT {
                 "search",
                 "\"Check\": {\"CheckID\": \"disk\", \"TTL\": \"1h\", \"Status\": \"passing\"}");
         registerService(otherNode, "shop-2", "shop", "\"Tags\": []");
-        registerService(otherNode, "zoo", "zoo", "\"Tags\": []");
         browser = new Browser(directory);
     }
 
@@ -113,18 +106,11 @@ final class HealthSummaryFaultsIT {
         server.createContext(
                 "/",
                 exchange -> {
-                    try {
-                        if (responseLatch != null) {
-                            responseLatch.await();
-                        }
-                        byte[] body = backendError.getBytes(UTF_8);
-                        exchange.sendResponseHeaders(
-                                body.length == 0 ? 204 : 503, body.length == 0 ? -1 : body.length);
-                        exchange.getResponseBody().write(body);
-                        exchange.close();
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
+                    byte[] body = backendError.getBytes(UTF_8);
+                    exchange.sendResponseHeaders(
+                            body.length == 0 ? 204 : 503, body.length == 0 ? -1 : body.length);
+                    exchange.getResponseBody().write(body);
+                    exchange.close();
                 });
         server.start();
         return server;
@@ -173,19 +159,6 @@ final class HealthSummaryFaultsIT {
     }
 
     @Test
-    void reportsDegradedServiceWhenBackendFailsOrHangs() throws Exception {
-        backendError = "remaining connection slots are reserved";
-        awaitReported("shop is degraded", WARNING, "1 of 2 instances passing", backendError);
-        backendError = "";
-        browser.awaitText("h1", "Cluster is healthy");
-        browser.awaitText(".change", "Recovered after");
-        responseLatch = new CountDownLatch(1);
-        awaitReported("shop is degraded", WARNING, "deadline exceeded");
-        responseLatch.countDown();
-        responseLatch = null;
-    }
-
-    @Test
     void reportsServiceDownWhenNoInstanceIsAvailable() throws Exception {
         setMaintenance(otherNode, "shop-2", true);
         awaitReported(
@@ -225,36 +198,6 @@ final class HealthSummaryFaultsIT {
     }
 
     @Test
-    void reportsAffectedServicesWhenNodeFails() throws Exception {
-        otherNode.kill();
-        awaitReported("zoo is down", CRITICAL, "c2 is unreachable", "registry force-leave c2");
-        browser.awaitTexts(
-                ".effects a",
-                "zoo is down: 0 of 1 instance passing",
-                "shop is degraded: 1 of 2 instances passing");
-        assertThat(uiNode.cli("status").all())
-                .contains("zoo is down; shop has fewer healthy instances");
-        otherNode.restart();
-    }
-
-    @Test
-    void reportsStaleHaproxyWhenItsSessionEnds() throws Exception {
-        String session =
-                put(uiNode, "/v1/session/create", "{\"TTL\": \"1h\", \"LockDelay\": \"0s\"}")
-                        .replaceAll(".*\"ID\":\"([^\"]+).*", "$1")
-                        .strip();
-        String report =
-                "{\"node\": \"lb\", \"reportedAt\": \"%s\", \"services\": []}"
-                        .formatted(Instant.now().minusSeconds(120));
-        put(uiNode, "/v1/kv/registry-haproxy/lb/x?acquire=" + session, report);
-        browser.awaitText("h1", "Cluster is healthy");
-        assertThat(uiNode.cli("session", "list").out()).contains(session, "registry-haproxy/lb/x");
-        assertThat(uiNode.cli("session", "destroy", session).exit()).isZero();
-        awaitReported("HAProxy on lb may be out of date", WARNING);
-        assertThat(uiNode.cli("kv", "delete", "registry-haproxy/lb/x").exit()).isZero();
-    }
-
-    @Test
     void reportsReducedFailureToleranceWhenLeaderFails() throws Exception {
         Node leader = cluster.awaitLeader();
         leader.kill();
@@ -269,6 +212,8 @@ final class HealthSummaryFaultsIT {
                 WARNING,
                 "one more failure will cause a loss of quorum");
         browser.awaitText(".change", "Elected leader");
+        assertThat(cluster.awaitLeader().agent().log())
+                .containsPattern("leadership acquired: .* sent no heartbeat");
         browser.awaitText(".total", "No server can fail");
         browser.open(uiNode.client().agent() + "/ui/#/cluster");
         browser.awaitText(

@@ -327,7 +327,8 @@ final class RollingReplacementIT {
                                                     "/v1/health/summary",
                                                     "")
                                             .text())
-                            .contains("\"Message\":\"Cluster is healthy\"")
+                            // Replacing the leader often enough is reported as repeated elections.
+                            .doesNotContainPattern("\"Kind\":\"(?!repeated_elections)")
                             // A replaced server is a learner at first. The next server may be
                             // killed only after that learner has become a voter.
                             .contains("\"FailureTolerance\":1");
