@@ -663,9 +663,10 @@ paths:
         Not in Consul. Returns recent changes, newest first. A change is recorded when a check changes status, when a
         service is registered or deregistered, and when a node fails or recovers. Leader elections and changes of
         each service's state in the health summary are also recorded.
-        The servers keep at most 100 changes per check and 20,000 changes in total, and discard the oldest changes first.
+        The servers keep at most 100 changes per check or service state and 20,000 in total, and discard the oldest first.
 
-        Required ACL: `node:read` and `service:read`.
+        Required ACL: `node:read` and `service:read`. The state of a service covers all of its nodes, so those changes
+        require `node:read` from a `node_prefix ""` rule.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -4619,7 +4620,7 @@ components:
         Time:
           type: string
           format: date-time
-          description: Time of the change. For a check result, this is the time at which the agent observed it. For a registration, a removal or an election, this is the time on the leader.
+          description: Time of the change. For a check result, this is the time at which the agent observed it. For a registration, a removal or an election, this is the time on the leader. For the state of a service, this is the time at which the state started.
         Node: {type: string}
         CheckID:
           type: string
