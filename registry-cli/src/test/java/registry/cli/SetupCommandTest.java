@@ -58,7 +58,7 @@ class SetupCommandTest {
         STDIN
     }
 
-    /** The kinds of {@code registry.hcl} that the command did not write. */
+    /** The kinds of {@code 00-setup.hcl} that the command did not write. */
     private enum ForeignFile {
         EMPTY,
         BINARY,
@@ -153,7 +153,7 @@ class SetupCommandTest {
         Map<Path, String> linked = contents(elsewhere);
         Result rejected = setup(directory, input, args);
         assertThat(rejected.code()).as(context).isEqualTo(1);
-        assertThat(rejected.err()).contains("registry.hcl", "-force");
+        assertThat(rejected.err()).contains("00-setup.hcl", "-force");
         assertThat(contents(directory)).as(context).isEqualTo(foreign);
         assertThat(setup(directory, input, with(args, "-force")).code()).as(context).isZero();
         assertConfigures(directory, node, createsKey ? keyIn(directory) : key, bind.getValue());
@@ -210,7 +210,7 @@ class SetupCommandTest {
             assertThat(config.snapshotAgent().path().startsWith(config.node().dataDir())).isFalse();
         }
 
-        Path file = directory.resolve("registry.hcl");
+        Path file = directory.resolve("00-setup.hcl");
         assertThat(LAUNCHER_SERVER.matcher(Files.readString(file)).find()).isEqualTo(node.isServer);
         PosixFileAttributes attributes = attributes(file);
         assertThat(PosixFilePermissions.toString(attributes.permissions()))
@@ -238,9 +238,9 @@ class SetupCommandTest {
         }
     }
 
-    /** Replaces {@code registry.hcl}. Returns the directory into which a symlink points. */
+    /** Replaces {@code 00-setup.hcl}. Returns the directory into which a symlink points. */
     private Path replaceWith(ForeignFile kind, Path directory) throws IOException {
-        Path file = directory.resolve("registry.hcl");
+        Path file = directory.resolve("00-setup.hcl");
         Path elsewhere = Files.createTempDirectory(root, "elsewhere");
         Path target = elsewhere.resolve("target");
         String generated = Files.readString(file);
@@ -265,7 +265,7 @@ class SetupCommandTest {
         String key = keyIn(root);
         assertThat(key).hasSize(44).isNotEqualTo(keyIn(other));
 
-        Path file = root.resolve("registry.hcl");
+        Path file = root.resolve("00-setup.hcl");
         Files.writeString(file, Files.readString(file) + "syntax error {");
         assertThat(setup(root, "", with(args, "-force")).code()).isZero();
         assertThat(keyIn(root)).isEqualTo(key);
@@ -318,16 +318,17 @@ class SetupCommandTest {
     }
 
     @Test
-    void keepsEditedCommentsAndLaterOverrides() throws IOException {
+    void keepsEditedCommentsAndOverridesInOtherFiles() throws IOException {
         List<String> args = List.of("-client", "-join=a", "-bind=10.0.0.1", "-encrypt=" + KEY);
         setup(root, "", args);
-        Path file = root.resolve("registry.hcl");
+        Path file = root.resolve("00-setup.hcl");
         Files.writeString(file, "# Rack 4\n" + Files.readString(file));
-        Files.writeString(root.resolve("storage.hcl"), "data_dir = \"/srv/registry\"");
+        Files.writeString(root.resolve("10-data.hcl"), "data_dir = \"/srv/registry\"");
         Map<Path, String> before = contents(root);
 
         assertThat(setup(root, "", args).out()).contains("is unchanged");
         assertThat(contents(root)).isEqualTo(before);
+        assertThat(load(root).config().node().dataDir()).hasToString("/srv/registry");
     }
 
     @Test

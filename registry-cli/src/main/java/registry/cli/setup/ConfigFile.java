@@ -26,8 +26,9 @@ record ConfigFile(Path directory) {
     /** Finds the key without parsing the file, so that a syntax error does not lose the key. */
     private static final Pattern KEY = Pattern.compile("(?m)^\\s*encrypt\\s*=\\s*\"([^\"]+)\"");
 
+    /** Returns the path. The name sorts first, so that the operator's files override this one. */
     Path path() {
-        return directory.resolve("registry.hcl");
+        return directory.resolve("00-setup.hcl");
     }
 
     boolean exists() {
@@ -71,7 +72,7 @@ record ConfigFile(Path directory) {
      * @return whether the agent's group can read the file
      */
     boolean write(String hcl) throws IOException {
-        Path staged = directory.resolve(".registry.hcl.staged");
+        Path staged = directory.resolve(".setup.staged");
         DurableFiles.replace(staged, hcl.getBytes(UTF_8));
         try {
             boolean isShared = shareWithAgent(staged);
