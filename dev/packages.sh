@@ -59,9 +59,8 @@ haproxy=$out/registry-haproxy
 consul=$out/registry-as-consul
 
 mkdir -p "$agent/usr/bin" "$agent/$units" "$agent/$bash_completions" "$agent/$zsh_completions" "$agent/$fish_completions" \
-    "$agent/usr/share/man/man1" "$agent/etc/consul.d" "$agent/$lib/lib"
+    "$agent/usr/share/man/man1" "$agent/$lib/lib"
 cp -R packages/agent/. "$agent"
-cp "$home/etc/registry.hcl" "$agent/etc"
 cp -p "$home/bin/registry" "$agent/$lib/bin"
 cp -Rp "$home/runtime" "$agent/$lib"
 cp -Rp "$home/lib/native" "$agent/$lib/lib"

@@ -52,7 +52,6 @@ for package in registry-agent registry-haproxy registry-as-consul; do
 done
 
 %files -n registry-agent -f %{trees}/registry-agent.files
-%attr(750, root, registry) %dir /etc/consul.d
 
 %files -n registry-haproxy -f %{trees}/registry-haproxy.files
 
@@ -65,9 +64,10 @@ getent passwd registry >/dev/null || useradd --system --gid registry --home-dir 
 
 %post -n registry-agent
 if [ $1 = 1 ]; then
-    chown root:registry /etc/registry.hcl
-    chmod 640 /etc/registry.hcl
-    echo "registry: to join a cluster, configure the agent first (/usr/share/doc/registry-agent/docs/getting-started/cluster.md). To start the agent: systemctl enable --now registry"
+    # The directory will contain keys and tokens. It is not part of the package, because the owner and mode of an
+    # existing directory must not change: Consul may still be using it.
+    [ -e /etc/consul.d ] || install -d -m 750 -g registry /etc/consul.d
+    echo "registry: to configure the agent, run \"registry setup\". See /usr/share/doc/registry-agent/docs/getting-started/cluster.md"
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :

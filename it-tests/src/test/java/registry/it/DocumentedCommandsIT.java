@@ -25,6 +25,15 @@ final class DocumentedCommandsIT {
     private static final Pattern BLOCK =
             Pattern.compile("^( *)```sh run\n(.*?)^ *```$", Pattern.DOTALL | Pattern.MULTILINE);
 
+    private static final String SETTINGS =
+            """
+            data_dir         = "/tmp/registry"
+            server           = true
+            bootstrap_expect = 1
+            bind_addr        = "127.0.0.1"
+            ui_config { enabled = true }
+            """;
+
     private static final String WEB =
             """
             {"service": {"name": "web", "port": 8500, "check": {"tcp": "127.0.0.1:8500", "interval": "1s"}}}
@@ -44,15 +53,14 @@ final class DocumentedCommandsIT {
             sh(
                     sandbox,
                     "rm -rf /etc/consul.d; install -D -m 644 " + web + " /etc/consul.d/web.json");
+            Path settings = Files.writeString(directory.resolve("server.hcl"), SETTINGS);
             sh(
                     sandbox,
-                    "ln -sf %s /usr/local/bin/registry; mkdir /tmp/guide; install -m 644 %s /etc"
-                            .formatted(
-                                    Launcher.registry(),
-                                    Launcher.home().resolve("etc/registry.hcl")));
+                    "ln -sf %s /usr/local/bin/registry; mkdir /tmp/guide; install -m 644 %s /etc/consul.d"
+                            .formatted(Launcher.registry(), settings));
             Process agent =
                     sandbox.start(
-                            "registry agent -data-dir /tmp/registry -node guide -config-file /etc/registry.hcl -config-dir /etc/consul.d",
+                            "registry agent -node guide -config-dir /etc/consul.d",
                             directory.resolve("agent.log"));
             try {
                 await().atMost(Duration.ofSeconds(60))

@@ -52,20 +52,15 @@ final class MigrationIT {
         Path etc = Files.createDirectory(dir.resolve("consul.d"));
         Files.writeString(etc.resolve("consul.hcl"), "data_dir = \"" + dir.resolve("plain") + "\"");
         Files.writeString(etc.resolve("web.json"), "{\"service\":{\"name\":\"file\",\"port\":80}}");
-        Path settings = Files.writeString(dir.resolve("registry.hcl"), "server = false");
-        String owner = Files.getAttribute(dir, "unix:uid").toString();
         int executed = 0;
         try (AgentProcess agent =
                 AgentProcess.agent()
                         .dataDir(dir.resolve("plain"))
-                        .arguments(
-                                "-config-file", settings.toString(), "-config-dir", etc.toString())
+                        .arguments("-config-dir", etc.toString())
                         .prepare()) {
             for (String command : commands()) {
                 String localCommand =
-                        command.replace("consul:consul", owner)
-                                .replace("/etc/consul.d", etc.toString())
-                                .replace("/etc/registry.hcl", settings.toString())
+                        command.replace("/etc/consul.d", etc.toString())
                                 .replace("/opt/consul", dir.resolve("plain").toString());
                 run(agent, List.of(localCommand.split(" ")));
                 executed++;
@@ -97,8 +92,6 @@ final class MigrationIT {
                     assertThat(registry(agent, List.of("snapshot", "inspect", "back.snap")))
                             .containsPattern("Made by +Consul")
                             .containsPattern("KVS +308 ");
-            case String other when other.matches("(truncate|chown) .*") ->
-                    assertThat(Launcher.run(args, Map.of(), "").all()).isEmpty();
             default -> {
                 assertThat(args.getFirst()).as("command of %s", args).isEqualTo("registry");
                 assertThat(registry(agent, args.subList(1, args.size()))).isNotBlank();

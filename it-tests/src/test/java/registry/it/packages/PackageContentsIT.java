@@ -10,6 +10,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -86,6 +87,17 @@ final class PackageContentsIT {
                 .contains("lib/java.security")
                 .filteredOn(path -> !Files.exists(home.resolve(path)))
                 .containsExactly(omitted);
+    }
+
+    @Test
+    void packagesInstallNoAgentConfiguration() throws IOException {
+        Path etc = directory.resolve("root/etc");
+
+        try (Stream<Path> paths = Files.walk(etc)) {
+            assertThat(paths.skip(1).map(path -> etc.relativize(path).toString()))
+                    .containsExactlyInAnyOrder(
+                            "default", "default/registry", "registry-haproxy.yaml");
+        }
     }
 
     @Test
