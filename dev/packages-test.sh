@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the packages in target/packages by running the commands of the installation, cluster, upgrade and migration
 # guides. Each test host is a Debian root file system without Java that runs systemd in its own namespaces. Requires
-# root, debootstrap and rpm. The first run downloads Debian's packages.
+# root, debootstrap, openssl, Python 3 and rpm. The first run downloads Debian's packages.
 #   dev/packages-test.sh          runs all parts
 #   dev/packages-test.sh PART...  runs only the named parts. Name them in this order:
 #                                 one article cluster haproxy upgrade alerts rpm migration
@@ -22,142 +22,55 @@ die() {
 
 # Creates the base root file system and fills its package cache with the packages that the hosts install later.
 make_base() {
-    rm -rf "$base.new"
+    rm -rf "$base" "$base.new"
     debootstrap --variant=minbase --include=systemd-sysv,dbus,adduser,curl,jq,iproute2,procps bookworm "$base.new" >"$work/debootstrap.log" \
         || die "debootstrap failed, see $work/debootstrap.log"
     printf '%s\n' 'APT::Get::Assume-Yes "true";' 'APT::Sandbox::User "root";' >"$base.new/etc/apt/apt.conf.d/test"
     cp -L /etc/resolv.conf "$base.new/etc/resolv.conf"
     DEBIAN_FRONTEND=noninteractive chroot "$base.new" sh -ec '
         apt-get -qq update
-        apt-get -qq install --download-only haproxy python3 rsyslog >/dev/null
-        cd /var/cache && apt-get -qq download prometheus && dpkg -x prometheus_*.deb /opt/prometheus && rm prometheus_*.deb'
+        apt-get -qq install --download-only certbot haproxy python3 rsyslog >/dev/null
+        cd /var/cache
+        for name in pebble prometheus; do
+            apt-get -qq download $name
+            dpkg -x ${name}_*.deb /opt/$name
+            rm ${name}_*.deb
+        done'
     rm "$base.new/etc/resolv.conf"
     mv "$base.new" "$base"
 }
 
 if [[ -z ${PACKAGES_TEST-} ]]; then
     [[ $(id -u) == 0 ]] || die "the test hosts can be started only by root"
-    for program in debootstrap rpm unshare nsenter ip; do
-        command -v $program >/dev/null || die "$program is not installed (apt install debootstrap rpm util-linux iproute2)"
+    for program in debootstrap openssl python3 rpm unshare nsenter ip; do
+        command -v $program >/dev/null || die "$program is not installed (apt install debootstrap openssl python3 rpm util-linux iproute2)"
     done
     ls "$packages"/registry-agent_*.deb >/dev/null 2>&1 || die "no packages found. To build them: make packages"
     rm -rf "$work"
     mkdir -p "$work"
-    [[ -d $base ]] || make_base
+    [[ -d $base/opt/pebble ]] || make_base
     # The namespaces ensure that all processes and mounts are removed when this script exits.
     PACKAGES_TEST=1 exec unshare --mount --net --pid --fork --kill-child --mount-proc --propagation private "$0" "$@"
 fi
 
-ip link set lo up
-ip link add switch type bridge
-ip address add 10.0.0.254/24 dev switch
-ip link set switch up
-
-declare -A pids=()
-finish() {
-    local code=$? name
-    for name in "${!pids[@]}"; do
-        if ((code)); then
-            printf '\n--- log of %s:\n' "$name" >&2
-            on_host "$name" 'journalctl --no-pager -n 25 -u registry -u consul -u registry-haproxy' >&2 || true
-        fi
-        kill -9 "${pids[$name]}" || true
-    done
-    kill -9 $(jobs -p) 2>/dev/null || true
-    wait 2>/dev/null || true
-    for name in "${!pids[@]}"; do
-        until grep -qx 'populated 0' "$cgroups/registry-test-$name/cgroup.events"; do sleep 0.05; done
-        find "$cgroups/registry-test-$name" -depth -type d -exec rmdir {} + || true
-    done
-    if ((code)); then
-        printf 'packages-test: FAILED\n' >&2
-    fi
-}
-trap finish EXIT
-
-# Mounts a new root file system for the host $1.
-root_of() {
-    local dir=$work/$1
-    mkdir -p "$dir"/{upper,work,root}
-    mount -t overlay overlay -o "lowerdir=$base,upperdir=$dir/upper,workdir=$dir/work" "$dir/root"
-    cp "${EARLIER:-$packages}"/*.deb "$dir/root/root"
-}
-
-# The script that PID 1 of a host runs before it executes systemd.
-init='
-set -e
-root=$1
-hostname "$2"
-until ip link show eth0 >/dev/null 2>&1; do sleep 0.05; done
-ip link set lo up
-ip address add "$3/24" dev eth0
-ip link set eth0 up
-mount --bind "$root" "$root"
-mount -t proc proc "$root/proc"
-mount -t sysfs -o ro sysfs "$root/sys"
-mount -t cgroup2 cgroup2 "$root/sys/fs/cgroup"
-mount -t tmpfs -o mode=755 tmpfs "$root/run"
-mount -t tmpfs -o mode=755 tmpfs "$root/dev"
-for device in null zero full random urandom tty; do
-    touch "$root/dev/$device"
-    mount --bind "/dev/$device" "$root/dev/$device"
-done
-mkdir "$root/dev/pts" "$root/dev/shm"
-mount -t devpts -o newinstance,ptmxmode=0666 devpts "$root/dev/pts"
-mount -t tmpfs tmpfs "$root/dev/shm"
-ln -s pts/ptmx "$root/dev/ptmx"
-ln -s /proc/self/fd "$root/dev/fd"
-echo "$2" >"$root/etc/hostname"
-echo "127.0.0.1 localhost $2" >"$root/etc/hosts"
-exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$root" /lib/systemd/systemd --log-target=console </dev/null
-'
-
-# Starts the host $1 with the address $2.
-boot() {
-    local name=$1 address=$2 cgroup=$cgroups/registry-test-$1 parent
-    root_of "$name"
-    mkdir -p "$cgroup"
-    (
-        echo "$BASHPID" >"$cgroup/cgroup.procs"
-        exec unshare --mount --pid --fork --kill-child --cgroup --uts --ipc --net --propagation private \
-            bash -c "$init" init "$work/$name/root" "$name" "$address"
-    ) >"$work/$name/console" 2>&1 &
-    parent=$!
-    until pids[$name]=$(pgrep -P "$parent"); do sleep 0.05; done
-    ip link add "to-$name" type veth peer name eth0 netns "${pids[$name]}"
-    ip link set "to-$name" master switch up
-    within 60 "$name" 'systemctl is-system-running | grep -qE "running|degraded"'
-}
-
-# Runs the script $2 on the host $1, as root in /root.
-on_host() {
-    nsenter --target "${pids[$1]}" --mount --pid --cgroup --uts --ipc --net --root --wd \
-        env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
-        bash -c "set -e; cd; $2"
-}
-
-# Waits at most $1 seconds until the script $3 succeeds on the host $2.
-within() {
-    local end=$((SECONDS + $1))
-    until on_host "$2" "$3" >"$work/last" 2>&1; do
-        ((SECONDS < end)) || die "$2: timed out after $1 s: $3: $(tail -n 5 "$work/last")"
-        sleep 0.3
-    done
-}
+# The hosts and the helper programs communicate only with each other.
+unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
+. dev/test-hosts.sh
 
 say() {
     printf '%4d s  %s\n' "$SECONDS" "$*"
 }
 
 # The function follow runs the shell blocks of the documentation page $1, or only those of its section $2, on the hosts
-# that each block names. It replaces KEY with a gossip key.
+# that each block names. A block that is marked "eventually" is repeated until it succeeds. Like a reader, the function
+# replaces the placeholders KEY and SECRET_ID with values from the output of earlier commands.
 declare -i blocks=0
 install_page=docs/getting-started/install.md
 cluster_page=docs/getting-started/cluster.md
 upgrade_page=docs/guides/upgrade.md
-key=$(head -c 32 /dev/urandom | base64)
+key= secret_id= webhook_url=http://10.0.0.254:9000/hook
 follow() {
-    local line names= text= inside=
+    local line names= text= inside= name
     while IFS= read -r line; do
         case $line in
             '## '*) inside=$([[ -z ${2-} || $line == "## $2" ]] && echo yes || true) ;;
@@ -165,12 +78,10 @@ follow() {
             '```sh '*) names=${line#* } text= ;;
             '```')
                 if [[ -n $inside && -n $names ]]; then
-                    text=${text//KEY/$key}
-                    for name in $names; do
+                    for name in ${names% eventually}; do
                         # Stop the load that goes through the client agents, because those agents are upgraded next.
                         [[ $1/$name != "$upgrade_page/web1" ]] || rm -f "$work/servers"
-                        say "$name: ${text%%$'\n'*}"
-                        on_host "$name" "$text" >"$work/$name/output" 2>&1 || die "$name: $text$(tail -n 20 "$work/$name/output")"
+                        run_block "$name" "$text" "${names##* }"
                     done
                     blocks+=1
                 fi
@@ -181,17 +92,45 @@ follow() {
     done <"$1"
 }
 
+# Runs the block $2 on the host $1. $3 is the last word of the block's opening line.
+run_block() {
+    local text=$2 output=$work/$1/output
+    say "$1: ${text%%$'\n'*}"
+    text=${text//KEY/$key} text=${text//SECRET_ID/$secret_id} text=${text//WEBHOOK_URL/$webhook_url}
+    if [[ $3 == eventually ]]; then
+        within 60 "$1" "$text"
+        return
+    fi
+    on_host "$1" "${text}export -p | grep CONSUL_ >.exports || true" >"$output" 2>&1 || die "$1: $text$(tail -n 20 "$output")"
+    case $text in
+        'registry setup -server -acl'*-encrypt=* | 'registry setup -client'*)
+            grep -qxF "    ${text%%$'\n'*}" "$work/printed" || die "the first server did not print: ${text%%$'\n'*}" ;;
+        'registry setup -server -acl'*)
+            cp "$output" "$work/printed"
+            key=$(sed -n 's/.* -client .* -encrypt=//p' "$output")
+            ;;
+        'registry acl bootstrap'*) secret_id=$(awk '/^SecretID/ {print $2}' "$output") ;;
+        token=*set-agent-token*)
+            [[ -z $(printf %s "$text" | grep -vxFf <(sed 's/^ *//' "$work/printed")) ]] || die "the first server did not print: $text" ;;
+    esac
+}
+
 leader='curl -sf localhost:8500/v1/status/leader | grep -q :'
 
 part_one() {
     boot one 10.0.0.10
     on_host one '! command -v java'
     on_host one 'find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort >/var/cache/before'
+    say 'one: without a configuration, the service fails once and names registry setup'
+    on_host one 'apt install ./registry-agent_*.deb; if systemctl start registry; then exit 1; fi' >"$work/last" 2>&1 || die "$(cat "$work/last")"
+    within 30 one 'test "$(systemctl show -p ActiveState -p NRestarts registry | sort | xargs)" = "ActiveState=failed NRestarts=0"
+        journalctl -o cat -t registry >/tmp/log; cat /tmp/log; test "$(wc -l </tmp/log)" = 1; grep -q "registry setup" /tmp/log'
     follow "$install_page" 'Install the packages'
     within 60 one "$leader"
     within 60 one 'registry catalog services | grep -qx ssh'
     within 60 one 'systemctl show -p StatusText registry | grep -q "=leader one, 1 server, 1 service"'
-    on_host one 'test "$(stat -c "%a %U:%G" /etc/registry.hcl /etc/consul.d /var/lib/registry | tr "\n" ,)" = "640 root:registry,750 root:registry,700 registry:registry,"'
+    on_host one 'test "$(stat -c "%a %U:%G" /etc/consul.d{/00-setup.hcl,} /var/lib/registry{,-snapshots} | tr "\n" ,)" = "640 root:registry,750 root:registry,700 registry:registry,700 registry:registry,"'
+    within 90 one 'ls /var/lib/registry-snapshots/*.snap'
     on_host one 'test "$(ps -o user= -C registry)" = registry'
     # Check that nearly all classes are loaded from the AOT cache.
     on_host one 'REGISTRY_JAVA_OPTS=-Xlog:class+load:file=/tmp/classes registry members >/dev/null
@@ -214,7 +153,7 @@ part_one() {
     on_host one 'consul leave; sleep 2; test "$(systemctl is-active consul)" = inactive && apt purge registry-as-consul' >"$work/last" 2>&1
 
     follow "$install_page" Uninstall
-    on_host one 'rm -f /etc/consul.d/ssh.json; rmdir /etc/consul.d 2>/dev/null || true
+    on_host one 'rm /etc/consul.d/{00-setup.hcl,ssh.json} /var/lib/registry-snapshots/*.snap; rmdir /etc/consul.d /var/lib/registry-snapshots
         find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort | comm -13 /var/cache/before - \
             | grep -vE "^/(tmp|root|run|dev|proc|sys|etc/(passwd|group|shadow|gshadow|subuid|subgid)-?$|var/tmp|var/lib/(apt|systemd))" >/tmp/left || true
         test ! -s /tmp/left || { cat /tmp/left; exit 1; }' || die "files remain after the packages were removed"
@@ -276,17 +215,77 @@ repeat_while() {
     done
 }
 
+# Starts a webhook receiver, Pebble in place of Let's Encrypt, and a name server that maps every name to web2.
+start_internet() {
+    local pebble=$base/opt/pebble/usr/bin
+    python3 -u -c '
+from http.server import BaseHTTPRequestHandler, HTTPServer
+class Webhook(BaseHTTPRequestHandler):
+    def do_POST(self):
+        print(self.rfile.read(int(self.headers["Content-Length"])).decode())
+        self.send_response(200)
+        self.end_headers()
+HTTPServer(("10.0.0.254", 9000), Webhook).serve_forever()' >"$work/notifications" 2>"$work/webhook.log" &
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pebble -keyout "$work/pebble.key" -out "$work/pebble.pem" 2>/dev/null
+    cat >"$work/pebble.json" <<END
+{"pebble": {"listenAddress": "10.0.0.254:14000", "managementListenAddress": "10.0.0.254:15000", "httpPort": 80,
+  "certificate": "$work/pebble.pem", "privateKey": "$work/pebble.key"}}
+END
+    "$pebble/pebble-challtestsrv" -defaultIPv4 10.0.0.5 -defaultIPv6= -http01= -https01= -tlsalpn01= -dns01 127.0.0.1:8053 >"$work/dns.log" 2>&1 &
+    PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 "$pebble/pebble" -config "$work/pebble.json" -dnsserver 127.0.0.1:8053 >"$work/pebble.log" 2>&1 &
+    within 60 web2 'curl -sSfk -o root.pem https://10.0.0.254:15000/roots/0'
+    on_host web2 'echo "10.0.0.5 shop.example.org" >>/etc/hosts
+        echo "cacert = /root/root.pem" >.curlrc
+        mkdir -p .config/letsencrypt
+        printf "server = https://10.0.0.254:14000/dir\nno-verify-ssl = true\n" >.config/letsencrypt/cli.ini'
+}
+
+# Waits until the webhook has received a notification that matches the regular expression $1.
+await_notification() {
+    local end=$((SECONDS + 90))
+    until grep -qE "$1" "$work/notifications"; do
+        ((SECONDS < end)) || die "no notification matches $1: $(cat "$work/notifications")"
+        sleep 0.5
+    done
+}
+
+site='curl -sSf https://shop.example.org'
+
 part_cluster() {
     local name
     for name in s1 s2 s3 web1 web2; do
         boot "$name" "10.0.0.$((${#name} == 2 ? ${name#s} : 3 + ${name#web}))"
     done
+    start_internet
     follow "$cluster_page"
-    within 60 web1 'test "$(registry members | grep -c alive)" = 5'
-    within 60 web1 'test "$(registry operator raft list-peers | grep -cE "leader|follower")" = 3'
-    within 60 s1 'test "$(curl -s "localhost:8500/v1/health/service/web?passing" | jq length)" = 2'
-    within 60 web2 'curl -sf localhost >/dev/null'
-    on_host web2 'systemctl show -p StatusText registry | grep -q "=3 servers, 1 service"'
+    grep -qx 'Hello from web2' "$work/web2/output" || die "the site did not fail over: $(cat "$work/web2/output")"
+    await_notification '\[DEGRADED\] web '
+    on_host web1 'systemctl start web'
+    await_notification '\[RESOLVED\] web '
+    within 60 web2 "$site | grep web1"
+    within 60 web1 'registry status && registry why web | grep "2 of 2 instances"'
+    on_host web1 'test "$(registry members | grep -c alive)" = 5'
+    on_host web1 'test "$(registry operator raft list-peers | grep -cE "leader|follower")" = 3'
+    within 60 web2 'systemctl show -p StatusText registry | grep "=3 servers, 2 services"'
+    within 90 s1 'ls /var/lib/registry-snapshots/*.snap'
+    for name in s1 s2 s3 web1 web2; do
+        on_host "$name" 'curl -sSf -o /tmp/ui.html localhost:8500/ui/; grep -qi "<html" /tmp/ui.html
+            test "$(curl -s -X PUT -o /dev/null -w "%{http_code}" localhost:8500/v1/kv/anonymous)" = 403
+            test "$(ss -Hltn "( sport = :8500 or sport = :8600 )" | grep -vc 127.0.0.1)" = 0
+            test -z "$(setpriv --reuid nobody --regid nogroup --clear-groups grep -rsl . /etc/consul.d /etc/registry-haproxy.yaml)"
+            # The remaining parts call the API with the management token.
+            echo "header = \"X-Consul-Token: $CONSUL_HTTP_TOKEN\"" >>.curlrc' || die "$name: the web UI, the API or a secret has the wrong permissions"
+    done
+    on_host s1 "$(grep -m 1 '^registry setup' "$cluster_page")" >"$work/last"
+    grep -q 'is unchanged' "$work/last" && grep -qF -- "-encrypt=$key" "$work/last" || die "repeated setup: $(cat "$work/last")"
+
+    say 'web1: a stopped agent does not leave, and keeps its lock'
+    on_host web1 'id=$(curl -sf -X PUT -d "{\"NodeChecks\": []}" localhost:8500/v1/session/create | jq -r .ID)
+        curl -sf -X PUT "localhost:8500/v1/kv/restart?acquire=$id" | grep -q true
+        systemctl stop registry'
+    on_host s1 'curl -sf localhost:8500/v1/catalog/service/web | jq -e "length == 2" >/dev/null' || die "stopping the agent deregistered its service"
+    on_host web1 'systemctl start registry'
+    within 60 web1 'curl -sf localhost:8500/v1/kv/restart | jq -e ".[0].Session" && registry status'
     say 'cluster: ok'
 }
 
@@ -297,13 +296,14 @@ part_haproxy() {
         cp $input valid.yaml
         sed "s/^  web:/&\n    slots: many/" valid.yaml >$input
         if systemctl reload registry-haproxy; then exit 1; fi
-        journalctl -u registry-haproxy | grep -F "$input:6: services.web.slots: expected a number"
-        systemctl is-active registry-haproxy && curl -sf localhost
-        sed "s/:80/:81/" valid.yaml >$input
+        journalctl -u registry-haproxy | grep -F "$input:14: services.web.slots: expected a number"
+        systemctl is-active registry-haproxy
+        '"$site"'
+        sed "s/:443/:444/" valid.yaml >$input
         systemctl reload registry-haproxy' >"$work/last" 2>&1 || die "$(cat "$work/last")"
-    within 30 web2 'curl -sf localhost:81'
+    within 30 web2 "$site:444"
     on_host web2 'cp valid.yaml /etc/registry-haproxy.yaml; systemctl kill -s KILL registry-haproxy'
-    within 60 web2 'curl -sf localhost && systemctl is-active registry-haproxy'
+    within 60 web2 "$site && systemctl is-active registry-haproxy"
     on_host web2 'test "$(systemctl show -p NRestarts --value registry-haproxy)" = 1'
     say 'haproxy: ok'
 }
@@ -320,6 +320,9 @@ part_upgrade() {
         mkdir "$work/$name/root/root/new"
         cp "$work/registry-agent_new.deb" "$work/$name/root/root/new"
     done
+    for name in s1 s2 s3; do
+        on_host "$name" 'echo "$CONSUL_HTTP_TOKEN" >registry-token; sed -i "s/^#CONSUL_HTTP_TOKEN_FILE/CONSUL_HTTP_TOKEN_FILE/" /etc/default/registry'
+    done
     on_host s1 'curl -sf -X PUT -d kept localhost:8500/v1/kv/kept >/dev/null'
     for name in s1 web1; do
         on_host "$name" 'id=$(curl -sf -X PUT localhost:8500/v1/session/create | jq -r .ID)
@@ -328,7 +331,7 @@ part_upgrade() {
     touch "$work/servers" "$work/all"
     repeat_while "$work/servers" "$work/writes" on_host web1 'curl -sSf -m 20 -X PUT -d x localhost:8500/v1/kv/load' &
     repeat_while "$work/servers" "$work/reads" on_host web2 'curl -sSf -m 20 "localhost:8500/v1/kv/kept?consistent" && curl -sSf -m 20 "localhost:8500/v1/health/service/web?passing" | grep -q web' &
-    repeat_while "$work/all" "$work/requests" curl -sSf -m 20 http://10.0.0.5/ &
+    repeat_while "$work/all" "$work/requests" on_host web2 "$site -m 20" &
     # Retry, because this server is also restarted.
     repeat_while "$work/all" "$work/instances" on_host s1 'curl -sSf --retry 9 --retry-delay 1 --retry-all-errors "localhost:8500/v1/health/service/web?passing" | jq -e "length == 2"' &
     follow "$upgrade_page"
@@ -370,6 +373,7 @@ scrape_configs:
   - job_name: registry
     metrics_path: /v1/agent/metrics
     params: {format: [prometheus]}
+    authorization: {credentials: $secret_id}
     static_configs: [{targets: ['10.0.0.1:8500', '10.0.0.2:8500', '10.0.0.3:8500']}]
   - job_name: registry-haproxy
     static_configs: [{targets: ['10.0.0.5:9199']}]
@@ -413,7 +417,9 @@ part_rpm() {
     rpm --root "$root" --dbpath /var/lib/rpm --nodeps --install "$packages"/registry-*.rpm >"$work/last" 2>&1 || die "rpm: $(cat "$work/last")"
     ip address add 10.0.0.12/24 dev switch
     chroot "$root" sh -ec '
-        test "$(stat -c "%a %U:%G" /etc/registry.hcl /etc/consul.d | tr "\n" ,)" = "640 root:registry,750 root:registry,"
+        test "$(stat -c "%a %U:%G" /etc/consul.d)" = "750 root:registry"
+        registry setup -server -bind=127.0.0.1
+        su -s /bin/sh registry -c "registry validate /etc/consul.d"
         registry-haproxy run --help >/dev/null
         su -s /bin/sh registry -c "consul agent -dev" >/tmp/log 2>&1 &
         for i in $(seq 60); do consul members 2>/dev/null | grep -q alive && break; sleep 1; done
@@ -424,22 +430,49 @@ part_rpm() {
     say 'rpm: ok'
 }
 
-# Runs each command of docs/guides/migrate-from-consul.md on a server with data from a real Consul. The consul binary is
-# a stub script that copies a saved snapshot.
+# Installs the package on the host $1, next to a stub of Consul's service and command, and applies the migration guide's
+# change of user. The stub command copies a saved snapshot.
+migration_page=docs/guides/migrate-from-consul.md
+install_next_to_consul() {
+    sed -n '/^```ini/,/^```$/{/```/!p}' "$migration_page" >"$work/$1/root/root/override.conf"
+    on_host "$1" '
+        printf "#!/bin/sh\n[ \$2 = restore ] || cp /root/plain.snap \$3\n" >/usr/bin/consul; chmod +x /usr/bin/consul
+        printf "[Service]\nUser=consul\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n" >/etc/systemd/system/consul.service
+        systemctl daemon-reload; systemctl enable --now consul
+        find /etc/consul.d -printf "%p %m %u:%g %s\n" >before
+        apt install ./registry-agent_*.deb
+        find /etc/consul.d -printf "%p %m %u:%g %s\n" | diff before -
+        install -D -m 644 override.conf /etc/systemd/system/registry.service.d/override.conf; systemctl daemon-reload' >"$work/last" 2>&1 || die "$1: $(cat "$work/last")"
+}
+
+# Runs each command of the migration guide on a server with data from a real Consul. Also switches a client agent, whose
+# configuration follows HashiCorp's deployment guide and therefore does not mention "server".
 part_migration() {
-    local data=consul-data/src/test/resources/consul line inside=
+    local data=consul-data/src/test/resources/consul line inside= encrypt=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=
     boot migration 10.0.0.13
+    boot client 10.0.0.14
     cp "$data/plain.snap" "$data/plain-data-dir.tar.gz" "$work/migration/root/root"
     on_host migration '
         useradd --system --shell /bin/false consul
-        tar -xzf plain-data-dir.tar.gz && mv plain /opt/consul && chmod 700 /opt/consul
-        mkdir -p /etc/consul.d /etc/systemd/system/registry.service.d
-        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1 node_name = \"n1\" bind_addr = \"10.0.0.13\"" >/etc/consul.d/consul.hcl
-        chown -R consul:consul /opt/consul /etc/consul.d && chmod 640 /etc/consul.d/consul.hcl
-        printf "#!/bin/sh\n[ \$2 = restore ] || cp /root/plain.snap \$3\n" >/usr/bin/consul && chmod +x /usr/bin/consul
-        printf "[Service]\nUser=consul\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n" >/etc/systemd/system/consul.service
-        printf "[Service]\nUser=consul\nGroup=consul\n" >/etc/systemd/system/registry.service.d/override.conf
-        systemctl daemon-reload && systemctl enable --now consul && apt install ./registry-agent_*.deb' >"$work/last" 2>&1 || die "$(cat "$work/last")"
+        tar -xzf plain-data-dir.tar.gz; mv plain /opt/consul; chmod 700 /opt/consul; mkdir /etc/consul.d
+        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1 node_name = \"n1\" encrypt = \"'$encrypt'\"" >/etc/consul.d/consul.hcl
+        chown -R consul:consul /opt/consul /etc/consul.d; chmod 640 /etc/consul.d/consul.hcl'
+    on_host client '
+        useradd --system --shell /bin/false consul
+        install -d -o consul -g consul /opt/consul; mkdir /etc/consul.d; touch /etc/consul.d/consul.env
+        cat >/etc/consul.d/consul.hcl <<END
+datacenter = "dc1"
+data_dir   = "/opt/consul"
+encrypt    = "'$encrypt'"
+retry_join = ["10.0.0.13"]
+performance {
+  raft_multiplier = 1
+}
+END
+        echo "{\"service\": {\"name\": \"billing\", \"port\": 80}}" >/etc/consul.d/billing.json
+        chgrp consul /etc/consul.d/consul.hcl; chmod 640 /etc/consul.d/consul.hcl'
+    install_next_to_consul migration
+    install_next_to_consul client
     while IFS= read -r line <&3; do
         case $line in
             '```sh') inside=yes ;;
@@ -449,8 +482,11 @@ part_migration() {
         if [[ $line == 'registry kv get -keys' ]]; then
             on_host migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
             on_host migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul would start again at the next boot"
+            on_host client "$(sed -n '/^## 4\./,/^## 5\./{/^systemctl/p}' "$migration_page")" >"$work/last" 2>&1 || die "client: $(cat "$work/last")"
+            within 60 migration 'registry members | grep -E "^client .* alive +client "; registry catalog services -node=client | grep -x billing'
+            on_host client 'test "$(ps -o user= -C registry)" = consul' || die "client: the agent does not run as consul"
         fi
-    done 3<docs/guides/migrate-from-consul.md
+    done 3<"$migration_page"
     say 'migration: ok'
 }
 
