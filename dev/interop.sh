@@ -190,7 +190,7 @@ modules() {
     echo "$found"
 }
 
-# Prints the ACL rules that docs/reference/acl.md lists for a client, limited to the client's own name prefix.
+# Prints the ACL rules that the documentation lists for a client, limited to the client's own name prefix.
 rules() {
     local own=
     case $1 in
@@ -217,8 +217,7 @@ event "cli-deploy" { policy = "write" } node_prefix "" { policy = "read" } agent
         terraform) echo 'service "terraform-db" { policy = "write" } node "terraform-outside" { policy = "write" }
 key_prefix "terraform/" { policy = "write" } key_prefix "terraform-state" { policy = "write" }
 session_prefix "" { policy = "write" } query "terraform-db" { policy = "write" }' ;;
-        vault) echo 'key_prefix "vault/" { policy = "write" } service "vault" { policy = "write" } session_prefix "" { policy = "write" }
-agent_prefix "" { policy = "read" } node_prefix "" { policy = "read" }' ;;
+        prometheus | traefik | vault) documented "$1" 'policy = ' ;;
         nomad) echo 'key_prefix "traefik/" { policy = "read" }' ;;
         patroni) echo 'key_prefix "service/" { policy = "write" } session_prefix "" { policy = "write" } service "rows" { policy = "write" }' ;;
     esac
@@ -298,9 +297,11 @@ client() {
         datacenters)
             files=$(java_classes micronaut) && program=$(conda prometheus) || { missing "$1"; return; }
             report "$1" bash "$CLIENTS/datacenters.sh" "$HERE/target/registry/bin/registry" "$program" "$RUN" "$(sh dev/find-jdk.sh)/bin/java" "$files" ;;
-        consul | vault)
+        consul | prometheus | traefik | vault)
             program=$(conda "$1") || { missing "$1"; return; }
             report "$1" bash "$CLIENTS/$1.sh" "$program" "$RUN" ;;
+        docker-services | external-services)
+            report "$1" bash "$CLIENTS/$1.sh" "$RUN" ;;
         go)
             program=$(conda go) || { missing "$1"; return; }
             report "$1" env PATH="$HERE/target/registry/bin:$PATH" GOCACHE="$WORK/go" bash "$CLIENTS/go.sh" "$program" "$RUN" ;;
@@ -353,9 +354,9 @@ client() {
     esac
 }
 
-ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent datacenters consul vault nomad nomad-identity terraform go node testutil dnsmasq unbound haproxy ansible patroni"
+ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent prometheus datacenters consul traefik vault docker-services external-services nomad nomad-identity terraform go node testutil dnsmasq unbound haproxy ansible patroni"
 # The clients that need a program from conda-forge.
-CONDA="datacenters consul vault nomad nomad-identity terraform go testutil"
+CONDA="prometheus datacenters consul traefik vault nomad nomad-identity terraform go testutil"
 REQUESTS="python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna"
 start_agent
 for name in ${*:-$ALL}; do

@@ -46,6 +46,14 @@ const sections = {
       'Databases and WebSockets': 'guides/haproxy-long-connections',
       'High availability': 'guides/haproxy-high-availability',
     },
+    'Integrations': {
+      'Docker containers': 'guides/docker-services',
+      'External services': 'guides/external-services',
+      'Traefik': 'guides/traefik',
+      'consul-template': 'guides/consul-template',
+      'Prometheus': 'guides/prometheus',
+      'Vault': 'guides/vault',
+    },
     'Deploy': {
       'Production checklist': 'guides/production-checklist',
       'Configure an agent': 'guides/configure-agent',

@@ -1,6 +1,8 @@
 # Helper functions for dev/interop.sh and the scripts in this directory.
 AGENT=http://${CONSUL_HTTP_ADDR-}
 STARTED=()
+GUIDES=$(realpath -m "${BASH_SOURCE[0]}/../../../../docs/guides")
+REGISTRY_BIN=$(realpath -m "$GUIDES/../../target/registry/bin")
 
 # Prints $1 ports that are free for both TCP and UDP. The ports are below the ephemeral range, so that an outgoing
 # connection cannot take one before its listener starts.
@@ -51,4 +53,39 @@ put() {
     curl -sf -o /dev/null -H "X-Consul-Token: $OPERATOR_TOKEN" -X PUT -d "${2-}" "$AGENT/v1/$1" && return
     echo "PUT /v1/$1 failed"
     exit 1
+}
+
+# Prints the first code block of a guide that contains TEXT. The agent's address is replaced with the one under test,
+# and each FROM with its TO:
+#   documented GUIDE TEXT [FROM=TO...]
+documented() {
+    /usr/bin/python3 - "$GUIDES/$1.md" "${@:2}" "127.0.0.1:8500=${CONSUL_HTTP_ADDR-}" <<'P'
+import re, sys
+
+page, text, *pairs = sys.argv[1:]
+blocks = [block for block in re.findall(r"(?ms)^```.*?\n(.*?)^```$", open(page).read()) if text in block]
+if not blocks:
+    sys.exit(f"{page} has no code block that contains {text}")
+replacements = dict(pair.split("=", 1) for pair in pairs)
+print(re.sub("|".join(map(re.escape, replacements)), lambda match: replacements[match[0]], blocks[0]), end="")
+P
+}
+
+# Runs a shell block of a guide with the operator token. It takes the arguments of `documented`.
+run_documented() {
+    local block
+    block=$(documented "$@") || return
+    CONSUL_HTTP_TOKEN=$OPERATOR_TOKEN PATH=$REGISTRY_BIN:$PATH bash -e -c \
+        'curl() { command curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" "$@"; }; '"$block"
+}
+
+# Registers a service definition of a guide. It takes the arguments of `documented`.
+register_documented() {
+    documented "$@" >"$DIR/service.hcl" &&
+        CONSUL_HTTP_TOKEN=$OPERATOR_TOKEN "$REGISTRY_BIN/registry" services register "$DIR/service.hcl" || exit 1
+}
+
+# Serves the files in $DIR/www on the port $1.
+serve_files() {
+    start "$DIR/www-$1.log" /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory "$DIR/www" "$1"
 }

@@ -38,6 +38,7 @@ consul {
 }
 C
 cat >"$DIR/job.hcl" <<'C'
+variable "template" {}
 job "greeter" {
   group "greeter" {
     network {
@@ -66,7 +67,7 @@ job "greeter" {
         change_mode = "noop"
       }
       template {
-        data        = "instances:{{ range service \"nomad-listed\" }} {{ .Address }}:{{ .Port }}{{ end }}."
+        data        = var.template
         destination = "local/instances.txt"
         change_mode = "noop"
       }
@@ -88,16 +89,19 @@ page() { curl -s -H "Host: $1.test" "http://127.0.0.1:$WEB/${2-}"; }
 
 wait_for_output ready "$NOMAD" node status
 put kv/nomad/greeting hello
-"$NOMAD" job run "$DIR/job.hcl" || exit 1
+TEMPLATE=$(documented consul-template upstream) || exit 1
+"$NOMAD" job run -var "template=$TEMPLATE" "$DIR/job.hcl" || exit 1
 wait_for_output hello page greeter
 put kv/nomad/greeting goodbye
 wait_for_output goodbye page greeter
 # Nomad renders templates with consul-template, which it embeds as a library.
-put agent/service/register '{"Name": "nomad-listed", "Address": "10.0.0.1", "Port": 80}'
-wait_for_output "instances: 10.0.0.1:80." page greeter instances.txt
-put "agent/service/maintenance/nomad-listed?enable=true"
-wait_for_output "instances:." page greeter instances.txt
-put agent/service/deregister/nomad-listed
+put agent/service/register '{"Name": "web", "Address": "10.0.0.1", "Port": 80}'
+wait_for_output $'upstream web {\n  server 10.0.0.1:80 max_conns=100;\n}' page greeter instances.txt
+put kv/web/max_conns 50
+wait_for_output "server 10.0.0.1:80 max_conns=50;" page greeter instances.txt
+put "agent/service/maintenance/web?enable=true"
+wait_for_output $'upstream web {\n  server 127.0.0.1:65535 down;\n}' page greeter instances.txt
+put agent/service/deregister/web
 PORT=$(get "health/service/nomad-greeter?passing" | sed 's/.*"Port":\([0-9]*\),.*/\1/')
 put kv/traefik/http/routers/keys/rule 'Host(`keys.test`)'
 put kv/traefik/http/routers/keys/service keys

@@ -1,4 +1,4 @@
-# Runs two Vault servers that use the agent for storage, leader election and service registration.
+# Runs the examples of docs/guides/vault.md with two Vault servers.
 #   vault.sh VAULT SCRATCH
 set -u
 . "$(dirname "$0")/common.sh"
@@ -6,19 +6,17 @@ VAULT=$1
 DIR=$2/vault
 mkdir -p "$DIR"
 read -r ONE TWO CLUSTER1 CLUSTER2 <<<"$(free_ports 4)"
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=vault -addext subjectAltName=IP:127.0.0.1 \
+    -keyout "$DIR/tls.key" -out "$DIR/tls.crt" || exit 1
+export VAULT_CACERT=$DIR/tls.crt
+# The test may lack the capability to lock memory.
+echo "disable_mlock = true" >"$DIR/mlock.hcl"
 server() {
-    cat >"$DIR/$1.hcl" <<C
-storage "consul" { address = "$CONSUL_HTTP_ADDR" token = "$CLIENT_TOKEN" path = "vault/" }
-service_registration "consul" { address = "$CONSUL_HTTP_ADDR" token = "$CLIENT_TOKEN" }
-listener "tcp" { address = "127.0.0.1:$1" cluster_address = "127.0.0.1:$2" tls_disable = 1 }
-api_addr = "http://127.0.0.1:$1"
-cluster_addr = "https://127.0.0.1:$2"
-disable_mlock = true
-C
-    start "$DIR/$1.log" "$VAULT" server -config="$DIR/$1.hcl"
+    documented vault vault.hcl 10.0.0.1=127.0.0.1 "8200=$1" "8201=$2" "/opt/vault/tls=$DIR" >"$DIR/$1.hcl" || exit 1
+    start "$DIR/$1.log" env CONSUL_HTTP_TOKEN="$CLIENT_TOKEN" "$VAULT" server -config="$DIR/$1.hcl" -config="$DIR/mlock.hcl"
 }
 # Runs a vault command against the server on the given port: vault_at PORT ARGUMENT...
-vault_at() { VAULT_ADDR=http://127.0.0.1:$1 "$VAULT" "${@:2}"; }
+vault_at() { VAULT_ADDR=https://127.0.0.1:$1 "$VAULT" "${@:2}"; }
 active() { get "health/service/vault?passing&tag=active"; }
 
 server "$ONE" "$CLUSTER1"
@@ -46,9 +44,8 @@ wait_for_output "\"Port\":$ONE," active
 wait_for_output hello vault_at "$ONE" kv get kept/a
 
 if [ -n "$OPERATOR_TOKEN" ]; then
-    vault_at "$ONE" secrets enable consul &&
-        vault_at "$ONE" write consul/config/access address="$CONSUL_HTTP_ADDR" token="$OPERATOR_TOKEN" &&
-        vault_at "$ONE" write consul/roles/reader consul_policies=builtin/global-read-only || exit 1
+    MANAGEMENT_TOKEN=$OPERATOR_TOKEN VAULT_ADDR=https://127.0.0.1:$ONE PATH=${VAULT%/*}:$PATH \
+        run_documented vault "secrets enable" || exit 1
     SECRET=$(vault_at "$ONE" read -field=token consul/creds/reader) || exit 1
     self() { curl -s -H "X-Consul-Token: $SECRET" "$AGENT/v1/acl/token/self"; }
     wait_for_output builtin/global-read-only self
