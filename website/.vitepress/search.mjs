@@ -17,13 +17,22 @@ function boostDocument(id, term, section) {
   return section.titles.length === 0 ? 1.4 * pageBoost : pageBoost
 }
 
+/**
+ * Doubles a result's score for each word of the query that it contains. Requiring all words would hide a guide that
+ * uses a synonym for one of them. MiniSearch has no option for this, but it runs the filter before it sorts by score.
+ */
+function preferAllWords(result) {
+  result.score *= 2 ** result.queryTerms.length
+  return true
+}
+
 export const search = {
   provider: 'local',
   options: {
     detailedView: true,
     miniSearch: {
       options: { processTerm },
-      searchOptions: { boostDocument, fuzzy: 0.1, boost: { title: 4, titles: 2, text: 1 } },
+      searchOptions: { boostDocument, filter: preferAllWords, fuzzy: 0.1, boost: { title: 4, titles: 2, text: 1 } },
     },
   },
 }
