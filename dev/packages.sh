@@ -8,7 +8,7 @@ umask 022
 
 out=target/packages
 home=$(cd "$1" && pwd)
-maintainer='registry developers <registry@registry.invalid>'
+maintainer=${MAINTAINER:-registry developers <registry@registry.invalid>}
 version=$(sh dev/version.sh)
 SOURCE_DATE_EPOCH=$(sh dev/version.sh time)
 export SOURCE_DATE_EPOCH

@@ -1,9 +1,7 @@
 #!/bin/sh
 # Packages test-kit and installs it in the local Maven repository. Requires JAVA_HOME. The arguments are passed to Maven,
 # for example -Dtest-kit.groupId=ID. The jar contains each tarball with a Java runtime that is in target/dist.
-#
-# target/test-kit/bundle.zip has the format of an upload to Maven Central. Central also requires signatures, which are
-# added if GPG_KEY names a secret key.
+# target/test-kit/bundle has the layout of an upload to Maven Central, without the signatures.
 set -eu
 work=$PWD/target/test-kit
 inputs=test-kit/target/publish
@@ -37,11 +35,7 @@ for file in "$artifact".* "$artifact"-*; do
     for digest in md5 sha1; do
         "${digest}sum" <"$file" | cut -d ' ' -f 1 >"$file.$digest"
     done
-    if [ -n "${GPG_KEY-}" ]; then
-        gpg --local-user "$GPG_KEY" --armor --detach-sign "$file"
-    fi
 done
-jar --create --no-manifest --no-compress --file "$work/bundle.zip" -C "$work/bundle" .
 
 mvn -q -N org.apache.maven.plugins:maven-install-plugin:3.1.4:install-file -DpomFile="$artifact.pom" \
     -Dfile="$artifact.jar" -Dsources="$artifact-sources.jar" -Djavadoc="$artifact-javadoc.jar" "$@"

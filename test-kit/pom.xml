@@ -14,9 +14,8 @@
   <properties>
     <!-- The oldest Java version on which applications can use this library. The agents run on the bundled runtime. -->
     <maven.compiler.release>17</maven.compiler.release>
-    <!-- The group ID under which dev/test-kit.sh installs and publishes the library. -->
+    <!-- The group ID and the repository URL in the published POM. dev/publish.sh sets both for a release. -->
     <test-kit.groupId>registry</test-kit.groupId>
-    <!-- The URL of the source repository, which Maven Central requires in the published POM. -->
     <test-kit.url>https://example.invalid/registry</test-kit.url>
   </properties>
 

@@ -1,4 +1,5 @@
-# Publishes a release for each tag v*: the files that `make release` builds and two container images, for x86-64 and ARM64.
+# Publishes a release for each tag v*. The steps are in dev/publish.sh, and CONTRIBUTING.md lists the one-time setup.
+# The jobs that run Maven or npm have no permission to publish.
 name: release
 on:
   push:
@@ -8,43 +9,44 @@ permissions:
   contents: read
 
 env:
-  # Image names must be lowercase, so the steps use ${IMAGE_PREFIX,,}.
-  IMAGE_PREFIX: ghcr.io/${{ github.repository_owner }}
+  TEST_KIT_GROUP_ID: ${{ vars.TEST_KIT_GROUP_ID }}
 
 jobs:
-  test:
-    uses: ./.github/workflows/test.yml
-
-  build:
-    strategy:
-      matrix:
-        include:
-          - machine: x86_64
-            runner: ubuntu-24.04
-          - machine: aarch64
-            runner: ubuntu-24.04-arm
-    runs-on: ${{ matrix.runner }}
-    needs: test
-    timeout-minutes: 40
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      pages: read
+    outputs:
+      docs-url: ${{ steps.pages.outputs.url }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@b6effb05e454b25005698d916606bdc6ffcbf961 # v5.7.0
         with:
           distribution: temurin
           java-version: 25
-      - name: Check that the tag matches the version in pom.xml
-        run: test "$GITHUB_REF_NAME" = "v$(sh dev/version.sh)"
-      - run: sudo apt-get update && sudo apt-get install -y jq maven rpm
-      - run: make release
-      - uses: actions/upload-artifact@v4
-        with:
-          name: ${{ matrix.machine }}
-          path: target/release
+          check-latest: true
+      - run: dev/publish.sh check
+      - id: pages
+        name: Look up the address of the site
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          url=$(gh api "repos/$GITHUB_REPOSITORY/pages" --jq .html_url) || {
+            echo '::error::Failed to find the GitHub Pages site. Set Settings > Pages > Source to "GitHub Actions".'
+            exit 1
+          }
+          echo "url=$url" >>"$GITHUB_OUTPUT"
 
-  # This is a separate job so that the Maven plugins of the build never run with a token that can push images.
-  image:
+  test:
+    needs: check
+    uses: ./.github/workflows/test.yml
+
+  build:
+    needs: check
     strategy:
       matrix:
         include:
@@ -53,88 +55,152 @@ jobs:
           - machine: aarch64
             runner: ubuntu-24.04-arm
     runs-on: ${{ matrix.runner }}
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@b6effb05e454b25005698d916606bdc6ffcbf961 # v5.7.0
+        with:
+          distribution: temurin
+          java-version: 25
+          check-latest: true
+      - run: sudo apt-get update && sudo apt-get install -y jq maven rpm
+      - run: dev/publish.sh build
+        env:
+          DOCS_URL: ${{ needs.check.outputs.docs-url }}
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: release-${{ matrix.machine }}
+          path: target/release
+
+  build-site:
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 22
+      - run: dev/publish.sh site
+        env:
+          DOCS_URL: ${{ needs.check.outputs.docs-url }}
+      - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
+        with:
+          path: target/docs
+          # The default of one day is too short for repeating a failed job.
+          retention-days: 30
+
+  build-test-kit:
     needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@b6effb05e454b25005698d916606bdc6ffcbf961 # v5.7.0
+        with:
+          distribution: temurin
+          java-version: 25
+          check-latest: true
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          pattern: release-*
+          path: target/parts
+      - run: dev/publish.sh test-kit
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: release-test-kit
+          path: target/test-kit/bundle
+
+  images:
+    needs: [test, build]
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 40
     permissions:
       contents: read
       packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          name: ${{ matrix.machine }}
-          path: target/release
-      - name: Build the images from the release archive
-        run: |
-          mkdir target/unpacked
-          tar --extract --strip-components=1 --directory target/unpacked --file target/release/registry-*-linux-${{ matrix.machine }}.tar.gz
-          for target in agent haproxy; do
-            docker build --build-context dist=target/unpacked --target "$target" --tag "registry-$target" .
-          done
-      - name: Test the images
-        run: dev/images-test.sh
-      - name: Push the images for this architecture
+          pattern: release-*
+          path: target/parts
+      - run: dev/publish.sh build-images
+      - run: dev/images-test.sh
+      - run: dev/publish.sh push-images
         env:
-          TOKEN: ${{ github.token }}
-        run: |
-          echo "$TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          for name in registry-agent registry-haproxy; do
-            image=${IMAGE_PREFIX,,}/$name:${GITHUB_REF_NAME#v}-${{ matrix.machine }}
-            docker tag "$name" "$image"
-            docker push "$image"
-          done
+          GH_TOKEN: ${{ github.token }}
 
   publish:
+    needs: [images, build-site, build-test-kit]
     runs-on: ubuntu-24.04
-    needs: image
+    timeout-minutes: 30
+    # Two releases that ran at the same time could both consider themselves the newest.
+    concurrency: publish
     permissions:
       contents: write
       packages: write
       # Lets cosign obtain a short-lived Sigstore certificate for this workflow and tag.
       id-token: write
-    env:
-      GH_TOKEN: ${{ github.token }}
+    outputs:
+      latest: ${{ steps.release.outputs.latest }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          path: release
-      - uses: sigstore/cosign-installer@v4.1.2
-      - name: Collect the files
+          persist-credentials: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          pattern: release-*
+          path: target/parts
+      - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
+      - run: dev/publish.sh collect
+      - id: release
+        env:
+          GH_TOKEN: ${{ github.token }}
         run: |
-          # Both builds contain the architecture-independent files. Keep the copies from the x86-64 build.
-          mkdir files
-          cp release/aarch64/* files
-          cp release/x86_64/* files
-          (cd files && rm SHA256SUMS && sha256sum -- * >SHA256SUMS)
-      - name: Sign the checksums
-        working-directory: files
-        run: cosign sign-blob --yes --bundle SHA256SUMS.sigstore.json SHA256SUMS
-      - name: Verify the files as the installation guide describes
-        working-directory: files
-        run: |
-          cosign verify-blob SHA256SUMS --bundle SHA256SUMS.sigstore.json \
-            --certificate-identity "https://github.com/$GITHUB_REPOSITORY/.github/workflows/release.yml@refs/tags/$GITHUB_REF_NAME" \
-            --certificate-oidc-issuer https://token.actions.githubusercontent.com
-          sha256sum --check SHA256SUMS
-      - name: Publish the files
-        run: |
-          version=${GITHUB_REF_NAME#v}
-          sed "1,/^## $version/d; /^## /,\$d; s,](docs/,](https://github.com/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/," CHANGELOG.md >notes.md
-          cat >>notes.md <<END
+          latest=$(dev/publish.sh is-latest)
+          echo "latest=$latest" >>"$GITHUB_OUTPUT"
+          dev/publish.sh release
 
-          ### Container images
+  publish-site:
+    needs: publish
+    if: needs.publish.outputs.latest == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - id: deployment
+        uses: actions/deploy-pages@cd2ce8fcbc39b97be8ca5fce6e763baed58fa128 # v5.0.0
 
-          - \`${IMAGE_PREFIX,,}/registry-agent:$version\`
-          - \`${IMAGE_PREFIX,,}/registry-haproxy:$version\`
-          END
-          gh release create "$GITHUB_REF_NAME" --verify-tag --title "registry $version" --notes-file notes.md files/*
-      - name: Publish the multi-architecture images
-        run: |
-          version=${GITHUB_REF_NAME#v}
-          echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          for name in registry-agent registry-haproxy; do
-            image=${IMAGE_PREFIX,,}/$name
-            docker buildx imagetools create --tag "$image:$version" --tag "$image:latest" "$image:$version-x86_64" "$image:$version-aarch64"
-          done
+  publish-test-kit:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          pattern: release-*
+          path: target/parts
+      - run: dev/publish.sh central
+        env:
+          CENTRAL_TOKEN: ${{ secrets.CENTRAL_TOKEN }}
+          GPG_PRIVATE_KEY: ${{ secrets.GPG_PRIVATE_KEY }}
+          GPG_PASSPHRASE: ${{ secrets.GPG_PASSPHRASE }}

@@ -1,0 +1,31 @@
+# Proposes one pull request per week for the minor and patch updates of each ecosystem, and one for each major update.
+version: 2
+updates:
+  - package-ecosystem: maven
+    directory: /
+    schedule: {interval: weekly}
+    cooldown: {default-days: 7}
+    commit-message: {prefix: build}
+    groups:
+      maven: {update-types: [minor, patch]}
+  - package-ecosystem: github-actions
+    directory: /
+    schedule: {interval: weekly}
+    cooldown: {default-days: 7}
+    commit-message: {prefix: build}
+    groups:
+      github-actions: {update-types: [minor, patch]}
+  - package-ecosystem: npm
+    directory: /website
+    schedule: {interval: weekly}
+    cooldown: {default-days: 7}
+    commit-message: {prefix: build}
+    groups:
+      npm: {update-types: [minor, patch]}
+  - package-ecosystem: docker
+    directory: /
+    schedule: {interval: weekly}
+    cooldown: {default-days: 7}
+    commit-message: {prefix: build}
+    groups:
+      docker: {update-types: [minor, patch]}
