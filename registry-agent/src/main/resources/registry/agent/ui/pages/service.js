@@ -40,9 +40,11 @@ function Service({params: [name], search}) {
             <${ExternalLink} href=${dashboardUrl(name)}>Dashboard<//>
         <//>
         <${ProblemSection} problems=${problemsAffecting(name)}/>
-        <${ListResult} result=${instances} items="instances" resource="service" name=${name}
-            empty="This service has no registered instances.">
-            ${() => html`<${InstanceTable} entries=${entries} search=${search}/>`}
+        <${Section} title="Instances">
+            <${ListResult} result=${instances} items="instances" resource="service" name=${name}
+                empty="This service has no registered instances.">
+                ${() => html`<${InstanceTable} entries=${entries} search=${search}/>`}
+            <//>
         <//>
         <${Traffic} service=${name} entries=${entries}/>
         ${history.data && html`<${ServiceTimeline} history=${history.data} entries=${entries}/>`}
