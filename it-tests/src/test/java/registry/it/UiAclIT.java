@@ -103,11 +103,29 @@ final class UiAclIT {
 
         browser.click("button", "Sign out");
         browser.awaitText("h1", "Sign in");
-        assertThat(browser.value("JSON.stringify(sessionStorage)").asText())
-                .doesNotContain(MANAGEMENT_TOKEN);
+        reload();
+        browser.awaitText("h1", "Sign in");
         browser.click("button", "Continue without signing in");
         browser.awaitText("h1", "Cluster health is unknown");
         browser.awaitText(".notice", "You are not signed in");
+    }
+
+    @Test
+    void keepsSignInAcrossReloadWithoutStoringTokenInPlainText() {
+        open("", "#/");
+        browser.fill("[name=token]", MANAGEMENT_TOKEN);
+        browser.press("Enter");
+        browser.awaitText(".identity", "Initial Management Token");
+        String stored = "JSON.stringify([sessionStorage, localStorage, document.cookie, name])";
+        assertThat(browser.value(stored).asText()).isNotEmpty().doesNotContain(MANAGEMENT_TOKEN);
+
+        reload();
+        browser.awaitText(".identity", "Initial Management Token");
+
+        // A tab that the browser restores from disk has its session storage, but not the pad.
+        browser.value("window.name = ''");
+        reload();
+        browser.awaitText("h1", "Sign in");
     }
 
     @Test
@@ -369,11 +387,21 @@ final class UiAclIT {
      */
     private static void open(String secret, String fragment) {
         browser.value(
-                "localStorage.clear(); sessionStorage.clear(); sessionStorage.setItem('token /', '%s')"
+                """
+                localStorage.clear();
+                sessionStorage.clear();
+                window.name = ''; // An empty pad leaves the stored token unencrypted.
+                sessionStorage.setItem('token /', new TextEncoder().encode('secret:%s').join());
+                """
                         .formatted(secret));
         String query = "?load=" + ++pageLoads;
         browser.open("http://" + agent.http() + "/ui/" + query + fragment);
         browser.awaitTrue("location.search === '%s'".formatted(query));
+    }
+
+    private static void reload() {
+        browser.value("window.isOldPage = true; location.reload()");
+        browser.awaitTrue("!window.isOldPage");
     }
 
     private static void save(String expectedOutcome) {

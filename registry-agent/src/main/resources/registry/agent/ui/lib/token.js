@@ -1,7 +1,10 @@
 // Keeps the secret of the signed-in token, and shares it with the other tabs of this UI.
 //
-// Each tab keeps the secret in its session storage, which survives a reload. A tab without a secret
-// requests one on a broadcast channel. The secret is never put in local storage or in a cookie.
+// A tab without a secret requests one on a broadcast channel.
+//
+// The secret must survive a reload, but browsers write session storage to disk. Each tab therefore
+// encrypts the secret with a one-time pad, which it keeps in window.name. That property survives a
+// reload in memory. It cannot hold the secret itself, because the next site in the tab can read it.
 import {baseUrl} from './config.js';
 
 // A reverse proxy can serve several clusters on one origin, so the names include the path prefix.
@@ -14,14 +17,27 @@ const TOKEN_KEY = `token ${baseUrl.pathname}`;
  */
 const SIGN_OUT_KEY = `sign-out ${baseUrl.pathname}`;
 
+/** Precedes the secret, to detect that the pad was lost or that another site has replaced it. */
+const MARKER = 'secret:';
+
 const channel = new BroadcastChannel(TOKEN_KEY);
 
+const xor = (bytes, pad) => bytes.map((byte, position) => byte ^ pad[position]);
+const parseBytes = text => Uint8Array.from(text.split(','), Number);
+
 /** Returns the signed-in token's secret, or an empty string. */
-export const storedToken = () => sessionStorage.getItem(TOKEN_KEY) ?? '';
+export function storedToken() {
+    const encrypted = parseBytes(sessionStorage.getItem(TOKEN_KEY) ?? '');
+    const text = new TextDecoder().decode(xor(encrypted, parseBytes(window.name)));
+    return text.startsWith(MARKER) ? text.slice(MARKER.length) : '';
+}
 
 /** Sets the secret of this tab only. An empty string removes it. */
 export function storeToken(secret) {
-    sessionStorage.setItem(TOKEN_KEY, secret);
+    const bytes = new TextEncoder().encode(MARKER + secret);
+    const pad = crypto.getRandomValues(new Uint8Array(bytes.length));
+    window.name = pad.join();
+    sessionStorage.setItem(TOKEN_KEY, xor(bytes, pad).join());
 }
 
 /** Offers the secret of this tab, if it has one, to the other tabs. */
@@ -54,7 +70,10 @@ function applySignOut() {
  */
 export function connectTabs({onOffer, onSignOut}) {
     applySignOut();
-    addEventListener('storage', () => applySignOut() && onSignOut());
+    // A page in the back/forward cache receives no storage events.
+    for (const type of ['storage', 'pageshow']) {
+        addEventListener(type, () => applySignOut() && onSignOut());
+    }
     channel.onmessage = ({data}) => data.offer ? onOffer(data.offer) : offerToken();
     if (!storedToken()) {
         channel.postMessage({request: true});
