@@ -158,6 +158,7 @@ final class UiProblemsIT {
         browser.awaitTrue("document.querySelector('.main + .bars .critical') !== null");
 
         browser.click(".problem button", "Dismiss");
+        browser.awaitTexts("dialog code", "registry dismiss node:gone");
         browser.click("dialog button", "Dismiss");
         browser.awaitTexts(".problem");
         browser.awaitText(".change", "dismissed");

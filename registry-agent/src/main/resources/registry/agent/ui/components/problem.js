@@ -1,6 +1,6 @@
 // A problem of the health summary, with its causes, the affected services and the advice.
-import {absoluteUrl, request, url} from '../lib/api.js';
-import {curlCommand, firstLine, formatTime, plural, sanitize} from '../lib/format.js';
+import {request, url} from '../lib/api.js';
+import {firstLine, formatTime, plural, sanitize, shellArgument} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {instanceHref, nodeHref, serviceHref} from '../lib/router.js';
 import {checkStatus, problemStatus, SERF_HEALTH, urgency} from '../lib/status.js';
@@ -146,14 +146,13 @@ const Advice = ({steps}) => steps.map(({Text, Command}) => html`
     </p>`);
 
 function DismissAction({problem}) {
-    const path = url`/v1/health/dismiss/${problem.ID}`;
     const run = async () => {
-        await request('PUT', path);
+        await request('PUT', url`/v1/health/dismiss/${problem.ID}`);
         refresh();
     };
     return html`
         <${Action} label="Dismiss" run=${run}
-            command=${() => curlCommand(absoluteUrl(path).href, '-X PUT')}>
+            command=${() => `registry dismiss ${shellArgument(problem.ID)}`}>
             Removes <b><${Name} text=${problem.Title}/></b> from the health summary for all users.
             Dismiss a problem only if the shutdown was intended.
         <//>`;
