@@ -267,7 +267,7 @@ public final class SerfHealthReconciler {
         State state = store.current();
         Node node = CatalogTable.node(state, member.name());
         if (node != null && CatalogMembers.isNewInstallation(state, node, member)) {
-            if (!hasFailed(state, node)) {
+            if (!hasFailed(state, node, member)) {
                 return;
             }
             rejectForeignId(state, member);
@@ -333,15 +333,18 @@ public final class SerfHealthReconciler {
 
     /**
      * Returns whether the agent of a node is gone, although gossip lists another installation under
-     * its name. If ACLs protect the node, gossip is not trusted: a probe must fail, and a node that
-     * is still passing gets the usual time to restart.
+     * its name. A node that is still passing gets the usual time to respond, unless the new
+     * installation occupies its address. If ACLs protect the node, gossip is not trusted: a probe
+     * must always fail, and the announced address is ignored.
      */
-    private boolean hasFailed(State state, Node node) {
-        boolean isCritical = HealthCheck.CRITICAL.equals(serfHealth(state, node.node()));
-        if (!members.isProtected(state, node)) {
-            return isCritical || prober.isFailing(node);
+    private boolean hasFailed(State state, Node node, MembershipView.Peer member) {
+        boolean trustsGossip = !members.isProtected(state, node);
+        if (HealthCheck.CRITICAL.equals(serfHealth(state, node.node()))) {
+            return trustsGossip || prober.isFailing(node);
         }
-        return isCritical ? prober.isFailing(node) : prober.hasTimedOut(node);
+        return trustsGossip && node.address().equals(member.address())
+                ? prober.isFailing(node)
+                : prober.hasTimedOut(node);
     }
 
     /** Proposes the registrations concurrently, so that their log entries share an fsync. */

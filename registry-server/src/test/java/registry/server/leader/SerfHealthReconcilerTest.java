@@ -251,6 +251,23 @@ class SerfHealthReconcilerTest {
         assertThat(test.consensus.index()).isEqualTo(index + 1);
     }
 
+    /** Gossip lists the newcomer as soon as the node's agent has been silent for two seconds. */
+    @Test
+    void agentAtAnotherAddressReplacesPassingNodeOnlyWhenProbesTimeOut() {
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
+        await().until(() -> health("n2").contains("\"passing\""));
+        String fresh = "11111111-2222-3333-4444-555555555599";
+        test.members.put("n2", "10.0.0.9", 0, MembershipView.State.ALIVE, fresh);
+        await().until(() -> test.members.probes("n2") > 0);
+        advanceClockAndAwaitProbe(5);
+        assertThat(test.text("GET /v1/catalog/node/", "n2")).contains(NODE_ID);
+        assertThat(health("n2")).contains("\"passing\"");
+
+        advanceClockAndAwaitProbe(1);
+
+        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
+    }
+
     /**
      * A stale node ID in the catalog must be replaced with the member's ID. IDs become stale if
      * hosts are reinstalled and an earlier snapshot is then restored. The members inherit no
@@ -271,9 +288,9 @@ class SerfHealthReconcilerTest {
         // One member has a new ID. The other has an ID that previously belonged to a node with a
         // different name.
         String fresh = "11111111-2222-3333-4444-555555555599";
-        test.members.put("n2", "10.0.0.9", 0, MembershipView.State.ALIVE, fresh);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, fresh);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
-        test.members.put("n3", "10.0.0.8", 0, MembershipView.State.ALIVE, first);
+        test.members.put("n3", "10.0.0.2", 0, MembershipView.State.ALIVE, first);
         await().until(() -> test.text("GET /v1/catalog/node/", "n3").contains(first));
         for (String node : new String[] {"n2", "n3"}) {
             await().until(() -> health(node).contains("\"passing\""));
