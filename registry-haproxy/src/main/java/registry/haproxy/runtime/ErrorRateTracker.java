@@ -32,7 +32,8 @@ public final class ErrorRateTracker {
     private static final String BACKEND = "BACKEND";
 
     /** HAProxy's cumulative counters for one backend or server at one point in time. */
-    private record Sample(long timeNanos, long requests, long responses, long errors) {}
+    private record Sample(
+            long timeNanos, long requests, long responses, long errors, long successes) {}
 
     /**
      * The samples of the last 10 seconds, keyed by backend and then by server. Each list starts
@@ -65,6 +66,10 @@ public final class ErrorRateTracker {
                             ? Statistics.count(row, "hrsp_5xx")
                             : Statistics.errors(row);
             long responses = http ? Statistics.count(row, "req_tot") : requests;
+            long successes =
+                    Statistics.count(row, "hrsp_2xx")
+                            + Statistics.count(row, "hrsp_3xx")
+                            + Statistics.count(row, "hrsp_4xx");
             List<Sample> window =
                     samples.computeIfAbsent(row.getOrDefault("pxname", ""), _ -> new HashMap<>())
                             .computeIfAbsent(name, _ -> new ArrayList<>());
@@ -72,7 +77,7 @@ public final class ErrorRateTracker {
             // because a reload resets the counters.
             window.removeIf(sample ->
                     now - sample.timeNanos() > WINDOW_NANOS || sample.requests() > requests);
-            window.add(new Sample(now, requests, responses, errors));
+            window.add(new Sample(now, requests, responses, errors, successes));
         }
         samples.values()
                 .forEach(rows ->
@@ -122,7 +127,10 @@ public final class ErrorRateTracker {
             List<Sample> window = row.getValue();
             long newRequests = window.getLast().requests() - window.getFirst().requests();
             if (row.getKey().equals(BACKEND)) {
-                requests = Math.max(1, newRequests);
+                // Requests from before the window can time out within it, so more requests can
+                // end than start.
+                long successes = window.getLast().successes() - window.getFirst().successes();
+                requests = Math.max(1, Math.max(newRequests, successes + errors(window)));
                 failed += errors(window);
             } else if (isStuck(window)) {
                 failed += newRequests;

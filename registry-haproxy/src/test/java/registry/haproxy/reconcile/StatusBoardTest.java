@@ -94,6 +94,15 @@ class StatusBoardTest {
     }
 
     @Test
+    void doesNotMistakeTimeoutsOfEarlierRequestsForOutage() throws IOException {
+        sampleCounters(0, "web,BACKEND,100,100,0,0");
+        // 100 requests time out while 100 new ones succeed.
+        sampleCounters(5, "web,BACKEND,200,200,100,100");
+
+        assertThat(errorRates.failedPercent("web")).isEqualTo(50);
+    }
+
+    @Test
     void countsFailedRequestsEvenWhenChecksPass() throws IOException {
         List<Slot> slots = List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 0, 2, 6));
         // Both servers respond at first. Then the first returns errors and the second stops
@@ -117,10 +126,11 @@ class StatusBoardTest {
      * Makes the error rate tracker take a sample of the given counters.
      *
      * @param seconds the time of the sample
-     * @param rows space-separated rows of the form {@code backend,server,stot,req_tot,hrsp_5xx}
+     * @param rows space-separated rows of the form {@code backend,server,stot,req_tot,hrsp_5xx},
+     *     optionally followed by {@code hrsp_2xx}
      */
     private void sampleCounters(int seconds, String rows) throws IOException {
-        String reply = "# pxname,svname,stot,req_tot,hrsp_5xx\n" + rows.replace(' ', '\n');
+        String reply = "# pxname,svname,stot,req_tot,hrsp_5xx,hrsp_2xx\n" + rows.replace(' ', '\n');
         errorRates.sample(
                 new RecordingRuntimeApi().reply("show stat -1 6 -1 no-maint", reply).connect(),
                 SECONDS.toNanos(seconds),
