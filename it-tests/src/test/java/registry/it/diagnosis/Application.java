@@ -12,22 +12,24 @@ import java.net.Socket;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import registry.it.Node;
 
 /** A service instance: an HTTP server that runs in this JVM and listens on a node's address. */
 final class Application {
-    private static final int HANG = -1;
-
     final String service;
     final Node node;
     private final int port;
     private final AtomicInteger requests = new AtomicInteger();
     private @Nullable ServerSocketChannel listener;
 
-    /** Every Nth request fails, none if this is 0. Health checks fail only for {@link #HANG}. */
+    /** Every Nth request fails, none if this is 0. Health checks still pass. */
     private volatile int failureInterval;
+
+    /** Incomplete while the application hangs. It then responds to the requests that waited. */
+    private volatile CompletableFuture<Void> resumed = CompletableFuture.completedFuture(null);
 
     Application(String service, Node node, int port) {
         this.service = service;
@@ -38,6 +40,7 @@ final class Application {
     /** Ends all faults of the application, and registers it with its agent. */
     void restore() throws IOException, InterruptedException {
         failureInterval = 0;
+        resumed.complete(null);
         if (listener == null) {
             ServerSocketChannel opened = node.listen(port);
             listener = opened;
@@ -54,6 +57,7 @@ final class Application {
     }
 
     void kill() throws IOException {
+        resumed.complete(null);
         if (listener != null) {
             listener.close();
             listener = null;
@@ -69,7 +73,7 @@ final class Application {
     }
 
     void hang() {
-        failureInterval = HANG;
+        resumed = new CompletableFuture<>();
     }
 
     private void put(String path, String body) throws IOException, InterruptedException {
@@ -97,12 +101,11 @@ final class Application {
         try (socket) {
             var in = new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
             List<String> headers = in.lines().takeWhile(line -> !line.isEmpty()).toList();
-            int interval = failureInterval;
-            if (headers.isEmpty() || interval == HANG) {
-                // Wait for the peer to close the connection.
-                in.read();
+            if (headers.isEmpty()) {
                 return;
             }
+            resumed.join();
+            int interval = failureInterval;
             boolean fails =
                     interval > 0
                             && !headers.getFirst().contains("/health")
