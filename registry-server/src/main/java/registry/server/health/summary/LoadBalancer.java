@@ -91,10 +91,13 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
      */
     Optional<Problem> findProblem(Predicate<String> isExplained, Instant now) {
         List<HaproxyBackend> unavailable = new ArrayList<>();
+        List<HaproxyBackend> failing = new ArrayList<>();
         List<HaproxyBackend> differing = new ArrayList<>();
         for (HaproxyBackend backend : report.services()) {
             if (!backend.isLocal() && backend.isUnavailable()) {
                 unavailable.add(backend);
+            } else if (!backend.isLocal() && backend.failedPercent() > 0) {
+                failing.add(backend);
             } else if ((backend.stale() || !backend.differences().isEmpty())
                     && backend.backup().isEmpty()
                     && !(backend.isLocal() && isExplained.test(backend.service()))) {
@@ -111,15 +114,18 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                             DOWN,
                             "has an expired certificate",
                             HealthMessages.joinNames(expired.keySet())));
+        } else if (!failing.isEmpty() && (unavailable.isEmpty() || severity(failing) == DOWN)) {
+            return Optional.of(
+                    backendProblem(
+                            Kind.HAPROXY_ERROR,
+                            severity(failing),
+                            "has backends with failing requests",
+                            failing));
         } else if (!unavailable.isEmpty()) {
-            boolean isDown =
-                    unavailable.stream()
-                            .anyMatch(each ->
-                                    each.failedPercent() >= HaproxyBackend.DOWN_FAILURE_PERCENT);
             return Optional.of(
                     backendProblem(
                             Kind.HAPROXY_NO_INSTANCE,
-                            isDown ? DOWN : DEGRADED,
+                            severity(unavailable),
                             "has backends without an available instance",
                             unavailable));
         } else if (report.problem() != null) {
@@ -151,6 +157,14 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                             .withSince(reportedAt));
         }
         return Optional.empty();
+    }
+
+    private static HealthSummary.State severity(List<HaproxyBackend> backends) {
+        return backends.stream()
+                        .anyMatch(
+                                each -> each.failedPercent() >= HaproxyBackend.DOWN_FAILURE_PERCENT)
+                ? DOWN
+                : DEGRADED;
     }
 
     private Problem backendProblem(

@@ -392,6 +392,18 @@ class HealthEvaluatorTest {
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
     }
 
+    @ParameterizedTest
+    @CsvSource({"5, DEGRADED", "100, DOWN"})
+    void reportsFailingRequestsToAnotherDatacenter(int percent, HealthSummary.State expected) {
+        register("web@a=passing");
+        String backend =
+                "{\"service\":\"db\",\"datacenter\":\"dc2\",\"up\":1,\"failedPercent\":%d}";
+
+        assertThat(problemAfterReport("", backend.formatted(percent)))
+                .isEqualTo("HAProxy on lb has backends with failing requests: db in dc2");
+        assertThat(summary().state()).isEqualTo(expected);
+    }
+
     private String problemAfterReport(String problem, String services) {
         String report = "{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services);
         if (session.isEmpty()) {
