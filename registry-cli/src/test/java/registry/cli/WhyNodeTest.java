@@ -67,6 +67,27 @@ class WhyNodeTest {
         assertThat(line.run("why", argument, "-format=json").code()).isEqualTo(code);
     }
 
+    @ParameterizedTest
+    @CsvSource({"s1, critical, 1, Server s1 is unreachable", "s2, passing, 0, Node s2 is healthy"})
+    void showsProblemOfServersOnlyForFailedServer(
+            String name, String status, int code, String text) {
+        String summary =
+                """
+                {"State":"degraded","Leader":true,"Complete":true,"Problems":[
+                 {"ID":"servers","Subject":"servers","Name":"","State":"degraded","Title":"Server s1 is unreachable"}]}
+                """;
+        String node =
+                """
+                {"Services":[{"Service":"consul"}],"Checks":[{"CheckID":"serfHealth","Status":"%s"}]}
+                """;
+        line.on("GET /v1/health/summary", 200, summary)
+                .on("GET /v1/internal/ui/node/" + name + "?stale=", 200, node.formatted(status));
+
+        var result = line.run("why", "-node=" + name);
+        assertThat(result.out()).startsWith(text);
+        assertThat(result.code()).isEqualTo(code);
+    }
+
     @Test
     void nodeIsUnknownIfAclsHideData() {
         line.on("GET /v1/health/summary", 200, "{\"Leader\":true,\"Complete\":false}");

@@ -88,9 +88,23 @@ record NodeDiagnosis(
                         ? hasFailingCheckOf(subjectName)
                         : subjectName.equalsIgnoreCase(name);
         return isSubject
+                // The summary reports failed servers together, in a problem without a name.
+                || problem.path("ID").asText().equals("servers") && isFailedServer()
                 || problem.path("Causes")
                         .valueStream()
                         .anyMatch(cause -> cause.path("Node").asText().equalsIgnoreCase(name));
+    }
+
+    private boolean isFailedServer() {
+        return node.path("Services")
+                        .valueStream()
+                        .anyMatch(service -> service.path("Service").asText().equals("consul"))
+                && node.path("Checks")
+                        .valueStream()
+                        .filter(check ->
+                                check.path("CheckID").asText().equals(HealthCheck.SERF_HEALTH))
+                        .anyMatch(check ->
+                                check.path("Status").asText().equals(HealthCheck.CRITICAL));
     }
 
     private boolean hasFailingCheckOf(String service) {
