@@ -93,7 +93,10 @@ function Totals({summary}) {
             ? {status: mostUrgent(statuses), detail: counts.join(', ')}
             : allClear;
     };
-    const nodeStatuses = [...unhealthyNodes().values()].map(node => node.status);
+    // A node that has left is still a problem, but is not part of the total.
+    const nodeStatuses = [...unhealthyNodes().values()]
+        .filter(node => !node.problems.some(problem => problem.Kind === 'node_left'))
+        .map(node => node.status);
     const shortfall = (count, text) =>
         ({status: 'warning', detail: `${formatNumber(count)} ${text}`});
     const instances = PassingInstances < Instances
