@@ -636,7 +636,8 @@ paths:
         `Dismissible` set can be dismissed. For an HAProxy, the request deletes its last status report. The problem is
         reported again if the service or HAProxy returns and then disappears again.
 
-        Required ACL: `operator:write`.
+        Required ACL: `operator:write`, and `node:read` or `service:read` on the problem's `Name`. Services that the
+        token cannot read are not dismissed.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'

@@ -1,12 +1,14 @@
 package registry.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.server.config.AclConfig;
 import registry.server.health.summary.HealthSummaryEndpoint;
@@ -49,6 +51,29 @@ class HealthSummaryAclTest {
         assertThat(summary("node \"node2\" { policy = \"deny\" }"))
                 .contains("ledger is down")
                 .doesNotContain("shop");
+    }
+
+    @Test
+    void dismissalTreatsUnreadableProblemAsUnknown() {
+        assertThatThrownBy(() -> dismiss("node:node1", "node \"node1\" { policy = \"deny\" }"))
+                .hasMessageContaining("No current problem");
+        assertThat(summary("")).contains("ledger is down");
+    }
+
+    @Test
+    void dismissalEndsOnlyTheProblemsOfReadableServices() {
+        dismiss("node:node1", "service \"ledger\" { policy = \"deny\" }");
+        assertThat(summary("")).contains("ledger is down");
+
+        dismiss("node:node1", "");
+        assertThat(summary("")).doesNotContain("ledger");
+    }
+
+    private void dismiss(String id, String denial) {
+        TestServer.write(
+                test.server,
+                ServerRequest.of(TestRoutes.named("PUT /v1/health/dismiss/"), id)
+                        .withToken(PermissionsTest.ALL + denial));
     }
 
     private void register(String node, String service) {

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -23,6 +24,7 @@ import org.slf4j.event.Level;
 import registry.api.ApiException;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.Subject;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.common.util.LruMap;
@@ -206,10 +208,30 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             throw ApiException.noLeader();
         }
         HealthEvaluator evaluator = evaluator(store.current(), Authorizer.ALLOW_ALL, "");
-        recorder.dismiss(
-                id, evaluator, summarize(evaluator, Authorizer.ALLOW_ALL).problems(), clock.now());
+        List<Problem> readable =
+                summarize(evaluator, caller).problems().stream()
+                        .flatMap(problem -> readablePart(problem, caller).stream())
+                        .toList();
+        recorder.dismiss(id, evaluator, readable, clock.now());
         log.info("problem dismissed: id={}", id);
         return ApiResponse.json(request, true);
+    }
+
+    /**
+     * Removes the services that the caller may not read from a problem. Returns empty if the caller
+     * may not read its subject, so that the response does not reveal that the problem exists.
+     */
+    private static Optional<Problem> readablePart(Problem problem, Authorizer caller) {
+        Resource subject = problem.subject() == Subject.SERVICE ? Resource.SERVICE : Resource.NODE;
+        if (!problem.name().isEmpty() && !caller.allows(Permission.read(subject, problem.name()))) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                problem.withServices(
+                        problem.services().stream()
+                                .filter(name ->
+                                        caller.allows(Permission.read(Resource.SERVICE, name)))
+                                .toList()));
     }
 
     private HealthEvaluator evaluator(State state, Authorizer caller, String service) {
