@@ -86,8 +86,10 @@ verify-rest: test-programs lint build
 	@$(STEP) integration $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests -Dregistry.excludedGroups=$(LONG),core
 	@$(STEP) --total
 
+# Consul and ntfy come from conda-forge. If one cannot be installed, its tests are skipped.
 test-programs:
 	@sh dev/test-programs.sh
+	@for program in consul ntfy; do sh dev/$$program.sh >/dev/null || :; done
 
 lint: ## check the formatting and run static analysis
 	@echo "checking the formatting and running static analysis"
