@@ -107,6 +107,10 @@ final class StatusMonitor implements AutoCloseable {
                         problems.add(
                                 view.service().key()
                                         + ": no writer: no instance is healthy, or the writer fails HAProxy's check"));
+        if (pass.worker() == null && problems.isEmpty()) {
+            // HAProxy is starting or briefly silent. A report would show every server as missing.
+            return INTERVAL;
+        }
         if (problems.isEmpty()) {
             if (board.clearProblem()) {
                 LOG.info("all reconciliation problems are resolved");

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 import registry.common.task.Clock;
+import registry.common.task.VirtualClock;
 import registry.haproxy.RecordingRuntimeApi;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredServer;
@@ -39,6 +41,7 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.Certificates;
 import registry.haproxy.runtime.ErrorRateTracker;
+import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
 class StatusBoardTest {
@@ -91,6 +94,45 @@ class StatusBoardTest {
         assertThat(errorRates.failedPercent("web")).isEqualTo(percent);
         assertThat(errorRates.failingSince("web"))
                 .isEqualTo(percent > 0 ? Instant.ofEpochSecond(4) : null);
+    }
+
+    @Test
+    void reportsNoBackendsUntilSilentHaproxyCountsAsDown() {
+        var clock = new VirtualClock();
+        var desired = new DesiredState(directory.resolve("last-good.json"), clock);
+        var board = new StatusBoard(directory);
+        var renderer = new ConfigRenderer(config(1), HaproxyVersion.MIN_SUPPORTED);
+        var views = desired.views(renderer.config().services());
+        try (var monitor =
+                new StatusMonitor(
+                        new RecordingRuntimeApi(),
+                        desired,
+                        new OldWorkers(directory),
+                        board,
+                        clock,
+                        _ -> {})) {
+            monitor.update(
+                    new PassResult(
+                            renderer, null, views, null, false, false, 0, 0, null, List.of()));
+            clock.advance(Duration.ofSeconds(1));
+            assertThat(board.latest().path("services")).isEmpty();
+
+            monitor.update(
+                    new PassResult(
+                            renderer,
+                            null,
+                            views,
+                            null,
+                            false,
+                            false,
+                            0,
+                            0,
+                            "no response",
+                            List.of()));
+            clock.advance(Duration.ofSeconds(1));
+            assertThat(board.latest().path("services")).hasSize(1);
+            assertThat(board.latest().path("problem").asText()).isEqualTo("no response");
+        }
     }
 
     @Test
