@@ -160,7 +160,7 @@ final class ServiceEvaluator {
                     mayBeServing ? DEGRADED : DOWN, null, reason, reason, lastStop(routes));
         }
         for (LoadBalancers.Route route : current) {
-            if (route.backend().isUnavailable()) {
+            if (route.backend().isUnavailable() && !isUnusedSubset(route, current)) {
                 String detail =
                         "HAProxy on %s has no available instance%s"
                                 .formatted(
@@ -189,6 +189,18 @@ final class ServiceEvaluator {
                                         route.balancer().node(), route.backend()),
                                 route.backend().failingSince()))
                 .orElse(null);
+    }
+
+    /**
+     * Returns whether a backend selects no instance while another backend of the same HAProxy
+     * serves the service. Such a backend is a problem only when requests to it fail.
+     */
+    private static boolean isUnusedSubset(
+            LoadBalancers.Route route, List<LoadBalancers.Route> current) {
+        return route.backend().differences().isEmpty()
+                && current.stream()
+                        .filter(other -> other.balancer().node().equals(route.balancer().node()))
+                        .anyMatch(other -> other.backend().up() > 0);
     }
 
     /**

@@ -345,6 +345,11 @@ class HealthEvaluatorTest {
         assertThat(problemAfterReport("", row.formatted(0, down)))
                 .isEqualTo(
                         "web is down: HAProxy on lb has no available instance (a/web is down: can't connect)");
+        // A second backend can select a tag that no instance has, for example for a canary.
+        assertThat(problemAfterReport("", row.formatted(0, "") + "," + row.formatted(1, "")))
+                .isEqualTo("Cluster is healthy");
+        assertThat(problemAfterReport("", row.formatted(0, down) + "," + row.formatted(1, "")))
+                .startsWith("web is down");
         assertThat(problemAfterReport("", row.replace("web", "wbe").formatted(0, "")))
                 .isEqualTo(
                         "wbe is down: no instances are registered, but HAProxy on lb routes to it");
