@@ -168,7 +168,7 @@ class IdentitySimulationTest {
         }
     }
 
-    /** Checks that a leader's health summary reports exactly the other histories in its pool. */
+    /** Checks that a leader's health summary reports the other clusters in its pool. */
     private static void checkStatus(IdentitySimulation world, SimulatedHost leader) {
         var consensus = new FakeConsensus();
         consensus.clusterId = leader.disk.clusterId;
@@ -180,18 +180,19 @@ class IdentitySimulationTest {
                                 .filter(MembershipView.Peer::server)
                                 .map(MembershipView.Peer::clusterId)
                                 .collect(Collectors.toSet());
-        Set<String> otherHistories =
+        List<ServerStatus> others =
                 pool(world, leader).stream()
+                        .filter(each -> !each.clusterId().equals(leader.disk.clusterId))
+                        .toList();
+        world.check(
+                others.stream()
                         .filter(each -> each.phase().isMember() && each.raft().lastIndex() > 0)
-                        .map(ServerStatus::clusterId)
-                        .filter(clusterId -> !clusterId.equals(leader.disk.clusterId))
-                        .collect(Collectors.toSet());
-        world.check(
-                reported.containsAll(otherHistories),
+                        .allMatch(each -> reported.contains(each.clusterId())),
                 "status does not report two histories in contact");
+        // A server of another cluster needs an operator even if it has no entries or runs no Raft.
         world.check(
-                otherHistories.containsAll(reported),
-                "status reports a second cluster that has no history");
+                others.stream().map(ServerStatus::clusterId).toList().containsAll(reported),
+                "status reports a second cluster that has no running server");
     }
 
     private static void checkQuorum(
