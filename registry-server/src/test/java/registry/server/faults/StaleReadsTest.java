@@ -90,8 +90,21 @@ class StaleReadsTest {
 
     @Test
     void followerThatReceivesHeartbeatsButCannotApplyReportsItsTrueAge() {
-        Node follower = cluster.followers().getFirst();
-        CompletableFuture<Void> disk = follower.incarnation().store.hang();
+        Node follower;
+        CompletableFuture<Void> disk;
+        while (true) {
+            follower = cluster.followers().getFirst();
+            disk = follower.incarnation().store.hang();
+            if (!follower.incarnation().isReadyLeader()) {
+                break;
+            }
+            // The server has just won an election, so a write would wait for its disk.
+            disk.complete(null);
+        }
+        assertReportsTrueAge(follower, disk);
+    }
+
+    private void assertReportsTrueAge(Node follower, CompletableFuture<Void> disk) {
         try {
             cluster.put("key", "new");
             long changed = System.nanoTime();
