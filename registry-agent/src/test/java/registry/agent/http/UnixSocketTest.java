@@ -128,8 +128,16 @@ class UnixSocketTest {
             assertThatThrownBy(() -> client().get("/v1/agent/self", Duration.ofMillis(100)))
                     .isInstanceOf(SocketTimeoutException.class);
         }
-        assertThatThrownBy(() -> client().get("/v1/agent/self", TIMEOUT))
-                .hasMessage("dial unix " + socket + ": connect: connection refused");
+        awaitRefusal();
+    }
+
+    /** A closed listener stays open while a process that another test is spawning has a copy. */
+    private void awaitRefusal() {
+        await().atMost(30, SECONDS)
+                .untilAsserted(() ->
+                        assertThatThrownBy(() -> client().get("/v1/agent/self", TIMEOUT))
+                                .hasMessage(
+                                        "dial unix " + socket + ": connect: connection refused"));
     }
 
     @Test
@@ -140,6 +148,7 @@ class UnixSocketTest {
                     .hasMessageContaining(socket + ": another process is listening on this socket");
             assertThat(socket).exists();
         }
+        awaitRefusal();
         start(socket);
         assertThat(client().get("/v1/agent/self", TIMEOUT).status()).isEqualTo(200);
         api.close();
