@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -26,8 +27,9 @@ import registry.it.NodeLogs;
 
 /**
  * Fills each memory pool of a leader and a client agent, and then all pools together, at the
- * default heap size. Both agents must keep serving probes and check results, the leader must keep
- * its leadership, and both must recover afterward.
+ * default heap size. Both agents must keep serving probes and check results, and must recover
+ * afterward. The leader must keep its leadership, unless a garbage collection pauses it for so long
+ * that its followers time out.
  *
  * <p>{@code -Dmemory.only=REGEX} selects rounds by name, such as {@code all/leader/unread}, and
  * {@code -Dmemory.seconds=N} sets how long each round holds its connections.
@@ -41,14 +43,26 @@ final class MemoryPoolsIT {
     private static final String ROUNDS = System.getProperty("memory.only", ".*");
     private static final byte[] LARGE_VALUE = new byte[512 << 10];
 
+    private static final Pattern GC_PAUSE =
+            Pattern.compile("\\] GC\\(\\d+\\) Pause .* (\\d+)\\.\\d+ms");
+
+    /** The default election timeout minus the heartbeat interval. No shorter pause times out. */
+    private static final int MIN_PAUSE_FOR_ELECTION_MILLIS = 500 - 125;
+
     @AutoClose private Cluster cluster;
     private Node leader;
     private Node client;
-    private final List<String> roundsWithElection = new ArrayList<>();
+    private final List<String> unexplainedElections = new ArrayList<>();
 
     @BeforeEach
     void start() {
-        cluster = Cluster.of(3).clients(1).onLoopback().start();
+        String javaOptions = System.getProperty("registry.javaOptions", "") + " -Xlog:gc";
+        cluster =
+                Cluster.of(3)
+                        .clients(1)
+                        .onLoopback()
+                        .environment("REGISTRY_JAVA_OPTS", javaOptions)
+                        .start();
         leader = cluster.awaitLeader();
         client = cluster.node("c1");
     }
@@ -70,7 +84,7 @@ final class MemoryPoolsIT {
             runRounds(attack.name(), List.of(attack));
         }
         runRounds("all", attacks);
-        assertThat(roundsWithElection).isEmpty();
+        assertThat(unexplainedElections).isEmpty();
     }
 
     private void runRounds(String name, List<MemoryAttack> attacks) throws Exception {
@@ -94,6 +108,7 @@ final class MemoryPoolsIT {
             throws Exception {
         System.out.println(Instant.now() + " memory pools: " + round);
         String term = raftStat("term");
+        int logOffset = leader.agent().log().length();
         try (var running = new MemoryAttack.Running()) {
             for (MemoryAttack attack : attacks) {
                 running.start(
@@ -122,16 +137,30 @@ final class MemoryPoolsIT {
                     get(target, "/v1/kv/large");
                     get(target, "/v1/kv/probe?stale&index=999999999&wait=1ms");
                 });
+        String log = leader.agent().log();
         if (!raftStat("term").equals(term)) {
-            roundsWithElection.add(round);
+            int pauseMillis = longestPauseMillis(log.substring(logOffset));
+            String election = "%s: election, longest pause %d ms".formatted(round, pauseMillis);
+            System.out.println(election);
+            if (pauseMillis < MIN_PAUSE_FOR_ELECTION_MILLIS) {
+                unexplainedElections.add(election);
+            }
         }
-        assertThat(leader.agent().log()).as(round).doesNotContain("member failed");
+        assertThat(log).as(round).doesNotContain("member failed");
+    }
+
+    private static int longestPauseMillis(String log) {
+        return GC_PAUSE.matcher(log)
+                .results()
+                .mapToInt(pause -> Integer.parseInt(pause.group(1)))
+                .max()
+                .orElse(0);
     }
 
     private void assertEssentialRequestsWork(Node target) throws Exception {
         assertNoAgentHasExited();
         get(target, "/v1/status/leader");
-        get(leader, "/v1/kv/probe?index=1");
+        get(cluster.awaitLeader(), "/v1/kv/probe?index=1");
         // The client agent's result travels through the leader's RPC port.
         for (Node agent : List.of(leader, client)) {
             String output = UUID.randomUUID().toString();
