@@ -37,12 +37,15 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
     private static final String NEVER = "stale&index=999999999&wait=10m";
 
     private static final byte QUERY = 0;
-
+    private static final byte LEADER_QUERY = 1;
     private static final byte WRITE = 2;
     private static final byte STREAMED = 4;
     private static final byte STALE = 2;
 
-    /** Returns all attacks. They read the keys {@code small}, {@code large} and {@code tree/}. */
+    /**
+     * Returns all attacks. They need ACLs that allow everything, and they read the keys {@code
+     * small}, {@code large} and {@code tree/}.
+     */
     static List<MemoryAttack> all(String clusterId) {
         byte[] kib = letters(KIB);
         byte[] value = letters(512 * KIB);
@@ -53,6 +56,14 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
         byte[] fields = text(("x: " + "a".repeat(58) + "\r\n").repeat(250));
         String regex = "Notes%20matches%20%60(?:a?)%7B450%7Db%60";
         byte[] writeFrame = frame(1, WRITE, 0, 0, value, "PUT /v1/kv/", "written");
+        // The reply repeats the segment, and escapes each "<" with six bytes.
+        byte[] permissions =
+                text(
+                        "[{\"Resource\":\"key\",\"Access\":\"read\",\"Segment\":\""
+                                + "<".repeat(170_000)
+                                + "\"}]");
+        byte[] echoFrame =
+                frame(1, LEADER_QUERY, 0, 0, permissions, "POST /v1/internal/acl/authorize", "");
         byte[] partialFrame =
                 ByteArrays.of(4 * MIB, (byte) 2, 1L, (byte) 1, letters(4 * MIB - KIB));
         byte[] members = text("{\"Members\":[" + "{},".repeat(MIB) + "{}]}");
@@ -141,7 +152,12 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                         "RPC replies",
                         RPC,
                         20,
-                        n -> repeat(rpc.apply(n), 60, id -> read(id, 0, 0, "large"))),
+                        n -> repeat(rpc.apply(n), 60, id -> readUncached(n, id, 0))),
+                new MemoryAttack(
+                        "echoed RPC replies",
+                        RPC,
+                        20,
+                        n -> repeat(rpc.apply(n), 42, _ -> echoFrame)),
                 new MemoryAttack(
                         "RPC writes", RPC, 50, n -> repeat(rpc.apply(n), 4, _ -> writeFrame)),
                 new MemoryAttack(
@@ -164,18 +180,7 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                         "unfetched RPC responses",
                         RPC,
                         16,
-                        n ->
-                                repeat(
-                                        rpc.apply(n),
-                                        60,
-                                        id ->
-                                                read(
-                                                        id,
-                                                        STREAMED,
-                                                        0,
-                                                        "large",
-                                                        "separator",
-                                                        n + "/" + id))),
+                        n -> repeat(rpc.apply(n), 60, id -> readUncached(n, id, STREAMED))),
                 new MemoryAttack(
                         "buffered RPC responses",
                         RPC,
@@ -220,6 +225,11 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
         return IntStream.rangeClosed(0, count)
                 .mapToObj(n -> n == 0 ? first : next.apply(n))
                 .toList();
+    }
+
+    /** Reads the large key with a unique parameter, so that replies cannot share a cached body. */
+    private static byte[] readUncached(int connection, long id, int flags) {
+        return read(id, flags, 0, "large", "separator", connection + "/" + id);
     }
 
     private static byte[] read(long id, int flags, long index, String... keyAndParameters) {

@@ -61,6 +61,7 @@ final class MemoryPoolsIT {
                 Cluster.of(3)
                         .clients(1)
                         .onLoopback()
+                        .with("acl", Map.of("enabled", true, "default_policy", "allow"))
                         .environment("REGISTRY_JAVA_OPTS", javaOptions)
                         .start();
         leader = cluster.awaitLeader();
