@@ -19,7 +19,8 @@ import registry.common.task.Loop;
  * <ol>
  *   <li>A write is assigned a {@link RequestId} so that the state machine can deduplicate retries.
  *       A write received from another process keeps its ID. A write goes without an ID if {@link
- *       #requiresRequestIds} returns false or the deduplication window is full.
+ *       #requiresRequestIds} returns false, the deduplication window is full, or the write is a
+ *       {@link RouteFlag#RAFT_OPERATION}.
  *   <li>The request is sent to the server that {@link #selectServer} returns. If no server is
  *       available, the attempt fails with {@link #noServerError}.
  *   <li>If the attempt fails, {@link RetryState} decides whether to report an error or to retry.
@@ -183,7 +184,8 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     private ApiResponse write(ServerRequest request, int leaderWaitTimeoutMillis)
             throws InterruptedException {
         RequestId receivedId = WriteContext.id();
-        RequestId id = receivedId == null && requiresRequestIds() ? requestIds.begin() : receivedId;
+        boolean needsId = requiresRequestIds() && !request.route().has(RouteFlag.RAFT_OPERATION);
+        RequestId id = receivedId == null && needsId ? requestIds.begin() : receivedId;
         var retryState =
                 new RetryState(
                         id,

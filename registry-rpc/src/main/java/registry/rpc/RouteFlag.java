@@ -57,6 +57,11 @@ public enum RouteFlag {
      * cache it.
      */
     UNCACHEABLE,
+    /**
+     * The write acts on Raft itself, so the state machine cannot deduplicate it. It gets no {@link
+     * RequestId} and is therefore never repeated on a new leader.
+     */
+    RAFT_OPERATION,
     /** The agent has its own HTTP handler for this route and does not simply forward it. */
     AGENT_HANDLER,
     /**

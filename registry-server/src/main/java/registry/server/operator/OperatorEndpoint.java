@@ -34,8 +34,7 @@ import registry.server.state.State;
 
 /**
  * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The endpoints that exist
- * in Consul 1.9.8 are modeled on that version. Unlike Consul, this class rejects a request to
- * remove a live server.
+ * in Consul 1.9.8 are modeled on that version.
  */
 public record OperatorEndpoint(
         Proposer proposer,
@@ -61,9 +60,18 @@ public record OperatorEndpoint(
                     RAFT_CONFIGURATION,
                     AUTOPILOT_HEALTH,
                     ServerRoute.write(
-                            "DELETE", RAFT + "peer", OperatorEndpoint::removePeer, "id", "address"),
+                                    "DELETE",
+                                    RAFT + "peer",
+                                    OperatorEndpoint::removePeer,
+                                    "id",
+                                    "address")
+                            .with(RouteFlag.RAFT_OPERATION),
                     ServerRoute.write(
-                            "POST", RAFT + "transfer-leader", OperatorEndpoint::transfer, "id"),
+                                    "POST",
+                                    RAFT + "transfer-leader",
+                                    OperatorEndpoint::transfer,
+                                    "id")
+                            .with(RouteFlag.RAFT_OPERATION),
                     ServerRoute.leaderQuery(
                             "GET", AUTOPILOT + "configuration", OperatorEndpoint::configuration),
                     ServerRoute.write(

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -25,6 +26,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
@@ -554,6 +557,29 @@ class LeaderForwarderTest {
         }
     }
 
+    /** A leader that responds only after it is released. */
+    private static final class SlowServer implements ServerClient {
+        final AtomicInteger calls = new AtomicInteger();
+        final CountDownLatch release = new CountDownLatch(1);
+
+        @Override
+        public ApiResponse call(ServerRequest request) throws InterruptedException {
+            calls.incrementAndGet();
+            release.await();
+            return ApiResponse.json(request, "former leader");
+        }
+
+        @Override
+        public String leader() {
+            return "127.0.0.1:8300";
+        }
+
+        @Override
+        public List<String> peers() {
+            return List.of("127.0.0.1:8300", "127.0.0.1:8301");
+        }
+    }
+
     private long modified(String key) {
         return leader.callAsync(get(key, 0, Consistency.DEFAULT)).join().index();
     }
@@ -578,6 +604,32 @@ class LeaderForwarderTest {
             assertThat(write(forwarder, cas)).isTrue();
         }
         assertThat(lossy.calls).hasValue(100);
+    }
+
+    /**
+     * A request that changes the leader must not be repeated on the new leader, which would
+     * transfer the leadership again or reject the request.
+     */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"POST /v1/operator/raft/transfer-leader", "DELETE /v1/operator/raft/peer"})
+    void waitsForFormerLeaderToCompleteRaftOperation(String route) throws Exception {
+        var former = new SlowServer();
+        restartFollower(serve(former, closeAfterTest(new Transport(() -> "", null)), "n3"));
+        String formerAddress = follower.leader;
+        var operation =
+                new TestServer.Pending(
+                        () -> forwarder.call(ServerRequest.of(ServerRoutes.find(route))));
+        var write = new TestServer.Pending(() -> forwarder.call(TestServer.request(set("a", ""))));
+        await().until(() -> former.calls.get() == 2);
+
+        String next = serve(leader.server, closeAfterTest(new Transport(() -> "", null)), "n4");
+        follower.peers = List.of("127.0.0.1:1", formerAddress, next);
+        follower.leader = next;
+        assertThat(isTrue(reply(write))).as("an ordinary write moves to the new leader").isTrue();
+        former.release.countDown();
+
+        assertThat(new String(reply(operation).body(), UTF_8)).isEqualTo("\"former leader\"");
     }
 
     /**
