@@ -138,8 +138,9 @@ final class MemoryPoolsIT {
                     get(target, "/v1/kv/large");
                     get(target, "/v1/kv/probe?stale&index=999999999&wait=1ms");
                 });
+        boolean hadElection = !raftStat("term").equals(term);
         String log = leader.agent().log();
-        if (!raftStat("term").equals(term)) {
+        if (hadElection) {
             int pauseMillis = longestPauseMillis(log.substring(logOffset));
             String election = "%s: election, longest pause %d ms".formatted(round, pauseMillis);
             System.out.println(election);
