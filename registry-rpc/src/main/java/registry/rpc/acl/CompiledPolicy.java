@@ -63,16 +63,14 @@ public final class CompiledPolicy {
                 token.policies().stream()
                         .flatMap(text -> Rule.parse(text, name -> {}).stream())
                         .toList();
-        return switch (token.defaultPolicy()) {
-            case ALLOW -> of(rules, true);
-            case DENY -> of(rules, false);
-            case WARN -> {
-                CompiledPolicy enforced = of(rules, false);
-                yield enforced.equals(ALL)
-                        ? ALL
-                        : new CompiledPolicy(rules, AccessLevel.DENY, token.accessorId());
-            }
-        };
+        CompiledPolicy enforced = of(rules, token.defaultPolicy() == DefaultPolicy.ALLOW);
+        if (enforced.equals(ALL)) {
+            // Every read compares its policy with ALL, which is cheap only for the same instance.
+            return ALL;
+        }
+        return token.defaultPolicy() == DefaultPolicy.WARN
+                ? new CompiledPolicy(rules, AccessLevel.DENY, token.accessorId())
+                : enforced;
     }
 
     private ResourceRules rulesFor(Resource resource) {
