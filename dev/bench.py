@@ -1,6 +1,11 @@
 #!/usr/bin/env python3
 """Benchmarks target/registry and Consul in alternating rounds, using newly started processes, and prints the medians.
-BENCH_ROUNDS sets the number of rounds (default: 5). CONSUL names the Consul binary (default: see dev/consul.sh)."""
+
+Environment:
+  BENCH_ROUNDS   the number of rounds (default: 5)
+  BASELINE       the directory of another registry distribution to compare with
+  CONSUL         the Consul binary (default: see dev/consul.sh)
+"""
 import os
 import shutil
 import statistics
@@ -81,14 +86,18 @@ def measure(program, network, directory):
 
 
 def main():
+    programs = {'registry': HOME + '/target/registry/bin/registry'}
+    if os.environ.get('BASELINE'):
+        programs['baseline'] = os.environ['BASELINE'] + '/bin/registry'
     consul = subprocess.run([HOME + '/dev/consul.sh'], stdout=subprocess.PIPE, text=True).stdout.strip()
-    programs = {'registry': HOME + '/target/registry/bin/registry', **({'Consul': consul} if consul else {})}
+    if consul:
+        programs['Consul'] = consul
     guard, networks = random_calls.networks()
     rows = {}
     for _ in range(ROUNDS):
-        for (name, program), network in zip(programs.items(), networks):
+        for name, program in programs.items():
             directory = tempfile.mkdtemp(prefix='bench')
-            for row, figure in measure(program, network, directory):
+            for row, figure in measure(program, networks[0], directory):
                 rows.setdefault(row, {}).setdefault(name, []).append(figure)
             shutil.rmtree(directory)
     guard.close()
