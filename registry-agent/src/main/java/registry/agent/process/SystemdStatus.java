@@ -36,7 +36,8 @@ public final class SystemdStatus implements AutoCloseable {
     public SystemdStatus(SystemdNotifier systemd) {
         this.systemd = systemd;
         if (systemd.isEnabled()) {
-            loop.start();
+            // Only a slow start reports its steps. Otherwise READY=1 comes first, as in Consul.
+            Clock.PLATFORM.after(interval(), loop::start);
         }
     }
 
@@ -90,6 +91,11 @@ public final class SystemdStatus implements AutoCloseable {
             systemd.alive();
             lastPingNanos = nowNanos;
         }
+        return interval();
+    }
+
+    private Duration interval() {
+        long watchdog = systemd.watchdog().toNanos();
         return watchdog == 0
                 ? STATUS_INTERVAL
                 : Duration.ofNanos(Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6));
