@@ -324,7 +324,9 @@ final class SimulatedOperator {
                     && !host.join.contains(IdentitySimulation.DNS_NAME)
                     && !host.join.equals(world.dns)) {
                 host.join = world.dns;
-                host.isRepointed = true;
+                // A change that is reverted before it has taken effect is no change.
+                host.isRepointed =
+                        !host.isRepointed || !host.join.equals(host.disk.selection.joinAddresses());
                 restart(host);
             }
         }
