@@ -107,7 +107,8 @@ soak: test-programs build ## run the long randomized tests
 	@sh dev/test-programs.sh soak
 	@echo "SEED=$(SEED)"
 	@sh dev/earlier.sh target/earlier
-	@$(MVN) -pl registry-agent -am test $(SOAK) $(TEST)
+	@# The simulations run long enough for the C2 compiler to pay off.
+	@$(MVN) -pl registry-agent -am test -Dtest.compilerLevel=4 $(SOAK) $(TEST)
 	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
 	@$(if $(T),:,$(FUZZ))
 
