@@ -7,8 +7,10 @@ import ch.qos.logback.classic.Logger;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -52,6 +54,7 @@ class CatalogSyncSimulationTest {
     @Test
     void convergesAndNeverOverwritesNewerState() {
         run(0, 200, false);
+        run(246_593_352, 1, false);
     }
 
     @Test
@@ -69,7 +72,7 @@ class CatalogSyncSimulationTest {
     @Tag("soak")
     @Test
     void holdsForManyRandomSeeds() {
-        long first = new SplittableRandom().nextInt(Integer.MAX_VALUE);
+        long first = Long.getLong("registry.seed", System.nanoTime());
         run(first, 5_000, false);
         run(first, 5_000, true);
     }
@@ -102,6 +105,9 @@ class CatalogSyncSimulationTest {
 
         /** The version since which each local entry has existed with its current owner. */
         private final Map<String, Integer> existsSince = new HashMap<>();
+
+        /** The services whose last write to the catalog changed their name. */
+        private final Set<String> renamed = new HashSet<>();
 
         private Map<String, String> rejections = Map.of();
         private int version;
@@ -279,6 +285,9 @@ class CatalogSyncSimulationTest {
                 if (!registration.skipNodeUpdate()) {
                     versions.put("node", Integer.parseInt(registration.nodeMeta().get("version")));
                 }
+                if (registration.service() != null) {
+                    recordName(registration.service());
+                }
                 versions.forEach((id, sent) -> {
                     assertThat(sent)
                             .as("version of %s", id)
@@ -287,9 +296,25 @@ class CatalogSyncSimulationTest {
                 });
             } else if (op instanceof CatalogOp.Deregister(CatalogDeregistration target)) {
                 String id = target.serviceId() + target.checkId();
+                if (catalog.hasLostResponse
+                        && renamed.contains(id)
+                        && !tables.token(id).isEmpty()) {
+                    // The agent may not know that the rename succeeded. It then removes the entry
+                    // first, because the service's token may not replace the previous name.
+                    return;
+                }
                 assertThat(written.containsKey(id) && existsLocallySince(id, written.get(id)))
                         .as("an old deregistration removes the current %s", id)
                         .isFalse();
+            }
+        }
+
+        private void recordName(NodeService service) {
+            renamed.remove(service.id());
+            for (NodeService old : catalog.services()) {
+                if (old.id().equals(service.id()) && !old.service().equals(service.service())) {
+                    renamed.add(service.id());
+                }
             }
         }
 

@@ -71,6 +71,9 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
 
     int writes;
 
+    /** Whether a request has been served without the agent learning its outcome. */
+    boolean hasLostResponse;
+
     SimulatedCatalog(VirtualClock clock, RandomGenerator random) {
         this.clock = clock;
         this.random = random;
@@ -97,6 +100,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
         try {
             T response = call.call();
             if (random.nextDouble() < failureRate) {
+                hasLostResponse = true;
                 fail(result, ApiException.Kind.UNKNOWN);
             } else {
                 later(() -> result.complete(response));
