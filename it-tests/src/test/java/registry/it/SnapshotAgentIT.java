@@ -1,5 +1,6 @@
 package registry.it;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -8,9 +9,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.zip.GZIPInputStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.common.client.RegistryClient;
+import registry.test.Agent;
 import registry.test.TestCluster;
 
 /** Tests the periodic snapshots that servers save when {@code snapshot_agent} is configured. */
@@ -78,12 +82,13 @@ final class SnapshotAgentIT {
     }
 
     @Test
-    void nextServerSavesSnapshotsWhenFirstLeaves() throws Exception {
+    void savesSnapshotsWithoutTokenUntilQuorumIsLost() throws Exception {
         Path config = dir.resolve("agent.hcl");
         Files.writeString(
                 config,
                 """
                 leave_on_terminate = true
+                acl { enabled = true, default_policy = "deny" }
                 snapshot_agent {
                   snapshot { interval = "1s" }
                   local_storage { path = "%s" }
@@ -92,10 +97,40 @@ final class SnapshotAgentIT {
                         .formatted(dir.resolve("saved")));
         try (TestCluster cluster = TestCluster.of(3, "-clients=0", "-config=" + config).start()) {
             awaitNewerSnapshot(dir);
+
             // Only the live server whose name sorts first saves snapshots. When that server
             // leaves, the next one must take over.
             cluster.agent("s1").stop();
+            Agent owner = cluster.agent("s2");
+            Agent leader = cluster.agent("s3");
+            if (!cluster.awaitLeader().name().equals(leader.name())) {
+                cluster.transferLeader(leader);
+            }
+            cluster.putKey("acknowledged-key", "value");
+            // The first snapshot may have started before the write.
             awaitNewerSnapshot(savedSnapshots().getLast());
+            awaitNewerSnapshot(savedSnapshots().getLast());
+            try (var archive =
+                    new GZIPInputStream(Files.newInputStream(savedSnapshots().getLast()))) {
+                assertThat(new String(archive.readAllBytes(), ISO_8859_1))
+                        .contains("acknowledged-key");
+            }
+            try (var anonymous = new RegistryClient(owner.http(), null)) {
+                assertThat(anonymous.get("/v1/snapshot?stale", TIMEOUT).status()).isEqualTo(403);
+            }
+
+            leader.kill();
+            awaitUnconfirmedAttempt(owner);
+            List<Path> kept = savedSnapshots();
+            awaitUnconfirmedAttempt(owner);
+            assertThat(savedSnapshots()).isNotEmpty().isEqualTo(kept);
         }
+    }
+
+    private static void awaitUnconfirmedAttempt(Agent server) {
+        int offset = server.log().length();
+        Awaitility.await()
+                .atMost(TIMEOUT)
+                .until(() -> server.log().substring(offset).contains("no leader has confirmed"));
     }
 }

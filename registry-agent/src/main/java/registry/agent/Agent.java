@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.SortedMap;
@@ -53,7 +54,6 @@ import registry.rpc.ServerClient;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
 import registry.server.Server;
-import registry.server.snapshot.SnapshotEndpoint;
 
 /**
  * The agent process that runs on a node. This class owns all of the agent's components.
@@ -161,7 +161,7 @@ public final class Agent implements AgentControl, AutoCloseable {
             storage = new NodeStorage(config, tls, status, closer);
             cluster = new ClusterComponents(config, storage, tls, metrics, closer);
             ServerClient servers = cluster.servers(metrics);
-            snapshots = createSnapshotScheduler(servers);
+            snapshots = createSnapshotScheduler();
             local =
                     closer.register(
                             new LocalState(
@@ -296,18 +296,20 @@ public final class Agent implements AgentControl, AutoCloseable {
                         : AgentTokenType.DEFAULT);
     }
 
-    private @Nullable SnapshotScheduler createSnapshotScheduler(ServerClient servers) {
+    private @Nullable SnapshotScheduler createSnapshotScheduler() {
         SnapshotAgentConfig snapshotAgent = config.snapshotAgent();
-        if (snapshotAgent == null) {
+        Server server = cluster.server;
+        if (snapshotAgent == null || server == null) {
             return null;
         }
-        ServerClient agentClient = withToken(servers, AgentTokenType.AGENT);
+        // Wait for a leader until the next attempt is due, so that an election causes no failure.
+        Duration leaderTimeout = SnapshotScheduler.retryDelay(snapshotAgent.interval());
         return closer.register(
                 new SnapshotScheduler(
                         new SnapshotStore(
                                 snapshotAgent,
                                 storage.directory.path().resolve("snapshot-staging")),
-                        out -> agentClient.call(SnapshotEndpoint.save()).writeTo(out),
+                        out -> server.writeSnapshot(out, leaderTimeout),
                         snapshotAgent.interval(),
                         new SnapshotOwnerElection(cluster.membership, config.node().name()),
                         Clock.PLATFORM));

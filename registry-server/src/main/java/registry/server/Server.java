@@ -1,5 +1,8 @@
 package registry.server;
 
+import java.io.IOException;
+import java.io.OutputStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -49,6 +52,7 @@ import registry.server.rpc.FieldLimits;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.TokenResolver;
 import registry.server.snapshot.RestoreOp;
+import registry.server.snapshot.SnapshotFeature;
 import registry.server.state.Op;
 import registry.server.state.OwnerLookups;
 import registry.server.state.State;
@@ -216,6 +220,18 @@ public final class Server implements ServerClient, AutoCloseable {
     /** Returns a client whose requests this server handles locally, with every permission. */
     public ServerClient privilegedClient() {
         return request -> call(request.with(Credential.ServerAuthority.INSTANCE));
+    }
+
+    /**
+     * Writes a snapshot archive that contains every write acknowledged before this call. Works on a
+     * follower too, and needs no token, because the data comes from this process.
+     *
+     * @param timeout how long to wait for a leader to confirm that the local state is up to date
+     * @throws IOException if the timeout expires or writing fails
+     */
+    public void writeSnapshot(OutputStream out, Duration timeout)
+            throws IOException, InterruptedException {
+        SnapshotFeature.writeLocal(context, out, timeout);
     }
 
     /** Ends all lock-delays. Only {@code test-cluster} uses this method; no route leads to it. */

@@ -54,10 +54,15 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
         this.store = store;
         this.source = source;
         this.interval = interval;
-        this.retryDelay = interval.compareTo(MAX_RETRY_DELAY) < 0 ? interval : MAX_RETRY_DELAY;
+        this.retryDelay = retryDelay(interval);
         this.isOwner = isOwner;
         this.clock = clock;
         this.loop = new Loop("snapshot-agent", clock, _ -> poll());
+    }
+
+    /** Returns the time from the start of a failed attempt to the next attempt. */
+    public static Duration retryDelay(Duration interval) {
+        return interval.compareTo(MAX_RETRY_DELAY) < 0 ? interval : MAX_RETRY_DELAY;
     }
 
     public void start() {

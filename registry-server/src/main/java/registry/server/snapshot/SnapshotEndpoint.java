@@ -1,6 +1,12 @@
 package registry.server.snapshot;
 
+import java.io.IOException;
+import java.io.OutputStream;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.compat.RequestBodyDecoder;
@@ -14,6 +20,7 @@ import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
+import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 
 /**
@@ -27,6 +34,7 @@ public record SnapshotEndpoint(
         String datacenter,
         String node) {
     private static final Logger log = LoggerFactory.getLogger(SnapshotEndpoint.class);
+    private static final Duration READ_INDEX_RETRY_DELAY = Duration.ofMillis(250);
 
     /**
      * The permission that all snapshot operations require. It is {@code acl:write} because an
@@ -55,6 +63,33 @@ public record SnapshotEndpoint(
     /** Returns a request for an archive that contains every write acknowledged so far. */
     public static ServerRequest save() {
         return ServerRequest.of(SAVE).with(Consistency.CONSISTENT).streamed(true);
+    }
+
+    /**
+     * Writes an archive of this server's own state, without checking any permission. No route may
+     * lead to this method.
+     */
+    void writeLocal(StateStore store, OutputStream out, Duration timeout)
+            throws IOException, InterruptedException {
+        awaitAcknowledgedWrites(timeout);
+        archive(store.current()).writeTo(out);
+    }
+
+    private void awaitAcknowledgedWrites(Duration timeout)
+            throws IOException, InterruptedException {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        while (true) {
+            try {
+                consensus.readIndex().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+                return;
+            } catch (ExecutionException | TimeoutException e) {
+                if (System.nanoTime() - deadlineNanos >= 0) {
+                    throw new IOException(
+                            "no leader has confirmed that this server's data is up to date", e);
+                }
+                Thread.sleep(READ_INDEX_RETRY_DELAY);
+            }
+        }
     }
 
     private ApiResponse archive(State state) {

@@ -1,5 +1,7 @@
 package registry.server.snapshot;
 
+import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
 import org.slf4j.Logger;
@@ -33,16 +35,22 @@ public final class SnapshotFeature implements Feature {
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(
-                        SnapshotEndpoint.ROUTES,
-                        server ->
-                                new SnapshotEndpoint(
-                                        server.internalProposer(),
-                                        server.consensus(),
-                                        server.tables(),
-                                        server.config().datacenter(),
-                                        server.config().nodeName())));
+        return List.of(new EndpointSpec<>(SnapshotEndpoint.ROUTES, SnapshotFeature::endpoint));
+    }
+
+    private static SnapshotEndpoint endpoint(ServerContext server) {
+        return new SnapshotEndpoint(
+                server.internalProposer(),
+                server.consensus(),
+                server.tables(),
+                server.config().datacenter(),
+                server.config().nodeName());
+    }
+
+    /** Implements {@code Server.writeSnapshot}. */
+    public static void writeLocal(ServerContext server, OutputStream out, Duration timeout)
+            throws IOException, InterruptedException {
+        endpoint(server).writeLocal(server.store(), out, timeout);
     }
 
     @Override
