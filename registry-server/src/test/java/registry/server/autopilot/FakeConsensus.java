@@ -12,7 +12,7 @@ import registry.server.raft.Consensus;
 
 /** A fake cluster of three voters in which the first is the leader. */
 public final class FakeConsensus implements Consensus {
-    final List<String> unresponsive = new ArrayList<>();
+    public final List<String> unresponsive = new ArrayList<>();
 
     /** The voters whose name and address are unknown, by ID. */
     public final List<String> unnamed = new ArrayList<>();

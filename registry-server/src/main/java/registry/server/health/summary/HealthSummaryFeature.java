@@ -1,6 +1,7 @@
 package registry.server.health.summary;
 
 import java.util.List;
+import registry.api.HealthSummary.Problem;
 import registry.server.acl.AclFeature;
 import registry.server.acl.AclReplicator;
 import registry.server.autopilot.AutopilotFeature;
@@ -10,43 +11,61 @@ import registry.server.feature.ServerContext;
 
 /** The feature that provides the health summary of the cluster. */
 public final class HealthSummaryFeature implements Feature {
+    private record Parts(HealthSummaryEndpoint endpoint, HealthMonitor monitor) {}
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
         return List.of(
-                new EndpointSpec<>(HealthSummaryEndpoint.ROUTES, HealthSummaryFeature::endpoint));
+                new EndpointSpec<>(
+                        HealthSummaryEndpoint.ROUTES, server -> parts(server).endpoint()));
     }
 
     @Override
     public void start(ServerContext server) {
-        endpoint(server).start();
+        parts(server).monitor().start();
     }
 
     @Override
     public void stop(ServerContext server) {
-        endpoint(server).close();
+        parts(server).monitor().close();
     }
 
-    private static HealthSummaryEndpoint endpoint(ServerContext server) {
-        return server.components()
-                .get(
-                        HealthSummaryEndpoint.class,
-                        () ->
-                                new HealthSummaryEndpoint(
-                                        server.store(),
-                                        server.consensus(),
-                                        server.members(),
-                                        server.config().nodeId(),
-                                        AutopilotFeature.healthMonitor(server),
-                                        () -> {
-                                            AclReplicator replicator =
-                                                    AclFeature.replicator(server);
-                                            return replicator == null
-                                                    ? List.of()
-                                                    : replicator.findings();
-                                        },
-                                        server.internalProposer(),
-                                        server.clusterTime(),
-                                        server.clock()));
+    private static Parts parts(ServerContext server) {
+        return server.components().get(Parts.class, () -> create(server));
+    }
+
+    private static Parts create(ServerContext server) {
+        var voters =
+                new VoterTracker(
+                        server.consensus(),
+                        server.members(),
+                        server.config().nodeId(),
+                        AutopilotFeature.healthMonitor(server),
+                        server.clock());
+        var summarizer =
+                new HealthSummarizer(
+                        server.store(),
+                        server.consensus(),
+                        server.members(),
+                        voters,
+                        () -> otherProblems(server),
+                        server.clusterTime(),
+                        server.clock());
+        var recorder = new StateRecorder(server.internalProposer());
+        return new Parts(
+                new HealthSummaryEndpoint(
+                        server.store(), server.consensus(), summarizer, recorder, server.clock()),
+                new HealthMonitor(
+                        server.store(),
+                        server.consensus(),
+                        voters,
+                        summarizer,
+                        recorder,
+                        server.clock()));
+    }
+
+    private static List<Problem> otherProblems(ServerContext server) {
+        AclReplicator replicator = AclFeature.replicator(server);
+        return replicator == null ? List.of() : replicator.findings();
     }
 }

@@ -1,0 +1,151 @@
+package registry.server.health.summary;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Problem;
+import registry.common.task.Clock;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.membership.MembershipView;
+import registry.server.catalog.CatalogTable;
+import registry.server.leader.ClusterMembers;
+import registry.server.raft.Consensus;
+import registry.server.session.SessionRow;
+import registry.server.session.SessionTable;
+import registry.server.state.State;
+import registry.server.state.StateStore;
+
+/** Collects the inputs of the {@link HealthEvaluator} from the running server. Thread-safe. */
+final class HealthSummarizer {
+    private final StateStore store;
+    private final Consensus consensus;
+    private final MembershipView members;
+    private final VoterTracker voters;
+    private final Supplier<List<Problem>> otherProblems;
+    private final LongSupplier clusterTime;
+    private final Clock clock;
+
+    private volatile boolean hasEvaluatedAsLeader;
+
+    /**
+     * The time at which each current problem first appeared, by {@link #key}. Used for problems
+     * that have no start time of their own. The time is null if the problem already existed when
+     * this server became the leader.
+     */
+    private volatile Map<String, @Nullable Instant> firstSeen = Map.of();
+
+    /**
+     * Creates a summarizer.
+     *
+     * @param otherProblems supplies problems from other parts of the server, such as ACL
+     *     replication
+     * @param clusterTime supplies the leader's current {@link State#time}
+     */
+    HealthSummarizer(
+            StateStore store,
+            Consensus consensus,
+            MembershipView members,
+            VoterTracker voters,
+            Supplier<List<Problem>> otherProblems,
+            LongSupplier clusterTime,
+            Clock clock) {
+        this.store = store;
+        this.consensus = consensus;
+        this.members = members;
+        this.voters = voters;
+        this.otherProblems = otherProblems;
+        this.clusterTime = clusterTime;
+        this.clock = clock;
+    }
+
+    HealthEvaluator evaluator(State state, Authorizer caller, String service) {
+        Instant now = clock.now();
+        Set<String> unreachableHosts =
+                members.all().stream()
+                        .filter(member -> member.state() == MembershipView.State.FAILED)
+                        .filter(member ->
+                                !member.metadata().containsKey(MembershipView.AGENT_STOPPED))
+                        .map(MembershipView.Peer::name)
+                        .collect(Collectors.toSet());
+        // The entries that record dismissals belong to no node, so the caller needs node:read on
+        // "".
+        Predicate<String> mayReportAbsence =
+                name ->
+                        caller.allows(Permission.read(Resource.SERVICE, name))
+                                && caller.allows(Permission.read(Resource.NODE, ""))
+                                && CatalogTable.instancesOf(store.current(), name).isEmpty();
+        var observed =
+                new Observations(
+                        now,
+                        voters.servers(),
+                        unreachableHosts,
+                        session -> lastRenewal(session, now),
+                        mayReportAbsence);
+        return new HealthEvaluator(state, observed, service);
+    }
+
+    /** Returns {@code now} unless this server has been the leader long enough to know better. */
+    private Instant lastRenewal(String session, Instant now) {
+        SessionRow row = store.current().get(SessionTable.SESSIONS, session);
+        return row == null
+                        || row.graceMillis() == 0
+                        || !hasEvaluatedAsLeader
+                        || !consensus.isReadyLeader()
+                ? now
+                : now.minusMillis(clusterTime.getAsLong() - (row.deadline() - row.graceMillis()));
+    }
+
+    HealthSummary summarize(HealthEvaluator evaluator, Authorizer caller) {
+        Instant now = clock.now();
+        List<MembershipView.Peer> all = members.all();
+        List<Problem> problems = new ArrayList<>(otherProblems.get());
+        var cluster = new ClusterMembers(consensus);
+        problems.addAll(
+                MemberFindings.of(
+                        all.stream().filter(member -> !cluster.isForeign(member)).toList(),
+                        caller,
+                        now));
+        problems.addAll(
+                ClusterFindings.of(cluster.foreign(all), consensus.statuses(), caller, now));
+        HealthSummary summary = evaluator.evaluate(problems);
+        Map<String, @Nullable Instant> times = firstSeen;
+        summary.problems()
+                .replaceAll(
+                        each -> each.since() == null ? each.withSince(times.get(key(each))) : each);
+        return summary;
+    }
+
+    private static String key(Problem problem) {
+        return problem.id() + " " + problem.state();
+    }
+
+    /** Records the start time of the new problems in the leader's complete summary. */
+    void updateFirstSeen(HealthSummary summary) {
+        Instant now = hasEvaluatedAsLeader ? clock.now() : null;
+        var times = new HashMap<String, @Nullable Instant>();
+        for (Problem each : summary.problems()) {
+            times.put(
+                    key(each),
+                    each.since() != null ? each.since() : firstSeen.getOrDefault(key(each), now));
+        }
+        firstSeen = times;
+        hasEvaluatedAsLeader = true;
+    }
+
+    /** Forgets the start times. Call this method when leadership is lost. */
+    void reset() {
+        hasEvaluatedAsLeader = false;
+        firstSeen = Map.of();
+    }
+}
