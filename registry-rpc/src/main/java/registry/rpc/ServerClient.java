@@ -157,9 +157,9 @@ public interface ServerClient {
     }
 
     /**
-     * Returns a message if this agent can reach servers but does not use them, for example because
-     * they belong to another cluster. The message explains the problem and how to fix it. Returns
-     * empty if there is no such problem.
+     * Returns a message if this agent has no cluster yet, or can reach servers but does not use
+     * them, for example because they belong to another cluster. The message explains the problem
+     * and how to fix it. Returns empty if there is no such problem.
      */
     default Optional<String> clusterProblem() {
         return Optional.empty();

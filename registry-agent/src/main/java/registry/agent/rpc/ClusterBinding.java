@@ -173,10 +173,7 @@ public final class ClusterBinding implements AutoCloseable {
             return Optional.empty();
         }
         if (!own.isEmpty()) {
-            return own.stream()
-                    .map(ServerStatus::problem)
-                    .filter(text -> !text.isEmpty())
-                    .findFirst();
+            return firstProblem(own);
         }
         String others =
                 responding.stream()
@@ -190,7 +187,8 @@ public final class ClusterBinding implements AutoCloseable {
                         .sorted()
                         .collect(Collectors.joining(", "));
         if (others.isEmpty()) {
-            return Optional.of("the reachable servers have not formed a cluster yet");
+            return firstProblem(responding)
+                    .or(() -> Optional.of("the reachable servers have not formed a cluster yet"));
         }
         return Optional.of(
                 selected.isEmpty()
@@ -203,6 +201,14 @@ public final class ClusterBinding implements AutoCloseable {
                                         + "set retry_join to that cluster's servers, and "
                                         + "restart the agent")
                                 .formatted(selected, others));
+    }
+
+    private static Optional<String> firstProblem(List<ServerStatus> servers) {
+        return servers.stream()
+                .map(ServerStatus::problem)
+                .filter(text -> !text.isEmpty())
+                .sorted()
+                .findFirst();
     }
 
     private Duration step(long now) {

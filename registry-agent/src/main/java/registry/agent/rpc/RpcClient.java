@@ -25,6 +25,7 @@ import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcProtocols;
 import registry.rpc.RpcTarget;
 import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.ServerStatus;
 import registry.rpc.membership.ServerStatusPoller;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
@@ -429,12 +430,24 @@ public class RpcClient extends RetryingServerClient {
 
     @Override
     public Optional<String> clusterProblem() {
+        Optional<String> problem = bindingProblem();
+        if (problem.isPresent() || binding == null || !binding.clusterId().isEmpty()) {
+            return problem;
+        }
+        return Optional.of(
+                "this agent has not reached a server yet%s. %s"
+                        .formatted(
+                                candidates.isEmpty() ? "" : " (" + unreachableReason() + ")",
+                                ServerStatus.CONNECTION_ADVICE));
+    }
+
+    private Optional<String> bindingProblem() {
         return Optional.ofNullable(binding).flatMap(ClusterBinding::problem);
     }
 
     /** Returns the most specific known reason why no server responds. */
     protected String unreachableReason() {
-        return clusterProblem()
+        return bindingProblem()
                 .or(() -> transport.rejectionReason(candidates.keySet()))
                 .orElseGet(() -> "no response from " + String.join(", ", candidates.keySet()));
     }

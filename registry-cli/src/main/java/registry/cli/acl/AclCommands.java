@@ -56,11 +56,17 @@ public final class AclCommands {
                                                 .strip()));
         String path = "/v1/acl/bootstrap";
         Response response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
+        String printedReason = "";
         for (int i = 0;
                 i < MAX_BOOTSTRAP_RETRIES && response.text().contains(ErrorTexts.NO_LEADER);
                 i++) {
             if (i == 0) {
                 terminal.printError("Waiting for the servers to elect a leader ...");
+            }
+            String reason = agent.noLeaderReason();
+            if (!reason.isEmpty() && !reason.equals(printedReason)) {
+                terminal.printError(reason);
+                printedReason = reason;
             }
             Thread.sleep(RETRY_DELAY_MILLIS);
             response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);

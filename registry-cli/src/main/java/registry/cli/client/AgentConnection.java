@@ -347,10 +347,19 @@ public final class AgentConnection implements AutoCloseable {
         if (!response.text().contains(ErrorTexts.NO_LEADER)) {
             return "";
         }
-        JsonNode problem = summary().path("Problems").path(0);
+        String reason = noLeaderReason();
+        return reason.isEmpty() ? "" : "\n" + reason;
+    }
+
+    /** Returns why the agent has no leader, or "" if it has one or does not know the reason. */
+    public String noLeaderReason() {
+        JsonNode summary = summary();
+        if (summary.path("Leader").asBoolean()) {
+            return "";
+        }
+        JsonNode problem = summary.path("Problems").path(0);
         String detail = problem.path("Detail").asText();
-        return ("\n" + problem.path("Title").asText() + (detail.isEmpty() ? "" : ": " + detail))
-                .stripTrailing();
+        return problem.path("Title").asText() + (detail.isEmpty() ? "" : ": " + detail);
     }
 
     /**

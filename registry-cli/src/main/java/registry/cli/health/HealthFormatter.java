@@ -41,7 +41,7 @@ record HealthFormatter(ZonedDateTime now) {
             }
             lines.addAll(problem(problem));
         }
-        if (!summary.path("Leader").asBoolean()) {
+        if (!summary.path("Leader").asBoolean() && !summary.path("Totals").isNull()) {
             lines.add(Line.EMPTY);
             lines.add(Line.plain(LAST_KNOWN_STATE));
         } else if (problems.isEmpty() && summary.hasNonNull("Totals")) {

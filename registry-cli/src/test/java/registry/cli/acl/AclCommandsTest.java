@@ -137,9 +137,13 @@ class AclCommandsTest {
     @Test
     void bootstrapWaitsForLeader() throws InterruptedException {
         line.on("PUT /v1/acl/bootstrap", 500, "No cluster leader");
+        line.on(
+                "GET /v1/health/summary",
+                200,
+                "{\"Problems\": [{\"Title\": \"No leader\", \"Detail\": \"found 2 of 3\"}]}");
         var result = new CommandLine.Result[1];
         Thread command = Thread.ofVirtual().start(() -> result[0] = line.run("acl", "bootstrap"));
-        while (line.requests().size() < 2) {
+        while (line.requests().size() < 4) {
             Thread.onSpinWait();
         }
         line.on("PUT /v1/acl/bootstrap", 200, TOKEN);
@@ -147,6 +151,7 @@ class AclCommandsTest {
 
         assertThat(result[0].out()).contains("SecretID:         a65054d4");
         assertThat(result[0].err())
+                .containsOnlyOnce("No leader: found 2 of 3")
                 .contains("Waiting for the servers", "registry acl token create");
     }
 

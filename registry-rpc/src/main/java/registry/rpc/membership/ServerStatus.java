@@ -20,7 +20,7 @@ import registry.rpc.membership.ClusterNotes.Server;
  *     client's write nor another server
  * @param removed the Raft IDs of the live servers that an operator has removed through this server
  *     in the last minute
- * @param problem why the server waits for an operator, or an empty string
+ * @param problem why the server waits for an operator or for its first cluster, or an empty string
  */
 public record ServerStatus(
         String datacenter,
@@ -35,6 +35,11 @@ public record ServerStatus(
         Resources resources,
         List<String> removed,
         String problem) {
+
+    /** The advice for an agent that does not find the servers that it expects. */
+    public static final String CONNECTION_ADVICE =
+            "Check that the servers are running and listed in retry_join, that all agents have the "
+                    + "same gossip key, datacenter and TLS settings, and that ports 8300 and 8301 are open";
 
     public enum Phase {
         /** The server has no data, and waits to join or bootstrap a cluster. */
@@ -81,6 +86,11 @@ public record ServerStatus(
 
     public String raftId() {
         return server.raftId();
+    }
+
+    /** Returns whether the server has data that it cannot use until an operator intervenes. */
+    public boolean needsOperator() {
+        return phase != Phase.EMPTY && !problem.isEmpty();
     }
 
     public boolean hasLeader() {

@@ -119,14 +119,19 @@ final class Bootstrap {
                         "servers have voted to bootstrap different clusters; stop the servers "
                                 + "that should not be in this cluster and remove their data directories")
                 : waitFor(
-                        "bootstrap votes are still missing from %d of %d initial voters"
-                                .formatted(missing.size(), localVote.initialVoters().size()));
+                        "bootstrap votes are still missing from %d of %d initial voters. %s"
+                                .formatted(
+                                        missing.size(),
+                                        localVote.initialVoters().size(),
+                                        ServerStatus.CONNECTION_ADVICE));
     }
 
     private static Action chooseVote(
             Participant self, Collection<Participant> others, Supplier<String> newId) {
         if (self.expect() == 0) {
-            return waitFor("no existing cluster found, and bootstrap_expect is not set");
+            return waitFor(
+                    "no existing cluster found, and bootstrap_expect is not set. "
+                            + ServerStatus.CONNECTION_ADVICE);
         }
         Set<BootstrapVote> castVotes =
                 others.stream()
@@ -161,7 +166,11 @@ final class Bootstrap {
         }
         if (eligible.size() < self.expect()) {
             return waitFor(
-                    "found %d of %d expected servers".formatted(eligible.size(), self.expect()));
+                    "found %d of %d expected servers. %s"
+                            .formatted(
+                                    eligible.size(),
+                                    self.expect(),
+                                    ServerStatus.CONNECTION_ADVICE));
         }
         eligible.sort(Comparator.naturalOrder());
         List<String> initialVoters = List.copyOf(eligible.subList(0, self.expect()));

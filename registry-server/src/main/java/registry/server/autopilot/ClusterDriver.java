@@ -226,7 +226,7 @@ final class ClusterDriver implements AutoCloseable {
         }
         poller.poll(addresses);
         reportOtherClusters(current);
-        return current.phase() == Phase.ACTIVE || !ClusterRules.problem(current).isEmpty()
+        return current.phase() == Phase.ACTIVE || current.status().needsOperator()
                 ? INTERVAL
                 : STARTUP_INTERVAL;
     }

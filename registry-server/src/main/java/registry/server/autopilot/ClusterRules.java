@@ -49,7 +49,7 @@ final class ClusterRules {
         };
     }
 
-    /** Returns why a server waits for an operator, or an empty string. */
+    /** Returns why a server waits for an operator or for its first cluster, or an empty string. */
     static String problem(ClusterView view) {
         String name = view.self().name();
         String dataDir = view.local().dataDir();
@@ -74,7 +74,12 @@ final class ClusterRules {
                                     dataDir,
                                     dataDir,
                                     SUSPENSION_FILE);
-            case EMPTY, RECOVERING, STARTING, ACTIVE -> "";
+            case EMPTY ->
+                    bootstrap(view, () -> "") instanceof Action.Wait wait
+                            ? "server %s has not joined a cluster: %s"
+                                    .formatted(name, wait.reason())
+                            : "";
+            case RECOVERING, STARTING, ACTIVE -> "";
         };
     }
 
@@ -270,7 +275,7 @@ final class ClusterRules {
                     view.responses().stream()
                             .filter(each -> each.server().nodeId().equals(member.id()))
                             .findFirst();
-            if (anyServes && response.filter(each -> !each.problem().isEmpty()).isPresent()) {
+            if (anyServes && response.filter(ServerStatus::needsOperator).isPresent()) {
                 continue;
             }
             String clusterId = response.map(ServerStatus::clusterId).orElse(member.clusterId());

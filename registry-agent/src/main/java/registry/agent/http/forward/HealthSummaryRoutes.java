@@ -14,6 +14,7 @@ import registry.rpc.Consistency;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.membership.ServerStatus;
 import registry.server.health.summary.HealthSummaryEndpoint;
 
 /** The {@code /v1/health/summary} endpoint, which reports the overall health of the cluster. */
@@ -77,6 +78,7 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
         }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
-                "No server is responding to this agent; known servers: " + servers.peers());
+                "No server with current data is responding to this agent; known servers: %s. %s"
+                        .formatted(servers.peers(), ServerStatus.CONNECTION_ADVICE));
     }
 }

@@ -65,7 +65,7 @@ final class ServerProblems {
                             List.of(
                                     new Advice(
                                             "Check that at least bootstrap_expect servers have joined",
-                                            "registry members")));
+                                            "registry status")));
         } else if (available(servers) < quorum(servers)) {
             return noLeader(
                             "%s, but a quorum requires %d. %s"

@@ -448,7 +448,7 @@ class HealthEvaluatorTest {
                     false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs: journalctl -u registry
                     false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to the server port
                     true  | 3 | s3=DISCONNECTED | Server s3 is not accepting connections from the leader: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Check that the server port (ports.server, default 8300) is open on s3
-                    false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that at least bootstrap_expect servers have joined: registry members
+                    false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that at least bootstrap_expect servers have joined: registry status
                     """)
     void describesLeaderAndQuorum(boolean leader, int count, String unavailable, String text) {
         var absent = new TreeMap<String, Absent>();
