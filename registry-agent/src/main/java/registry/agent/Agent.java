@@ -185,12 +185,33 @@ public final class Agent implements AgentControl, AutoCloseable {
                     api == null
                             ? null
                             : closer.register(
-                                    new WatchRunner(api.address(), api.tls(), storage.localStore));
-            reloader = new ConfigReloader(sources, loaded, storage, local, http, dns, tls, watches);
+                                    new WatchRunner(
+                                            api.address(),
+                                            api.tls(),
+                                            storage.localStore,
+                                            warning("notifications")));
+            reloader =
+                    new ConfigReloader(
+                            sources,
+                            loaded,
+                            storage,
+                            local,
+                            http,
+                            dns,
+                            tls,
+                            watches,
+                            warning("health_watch"));
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
         }
+    }
+
+    /**
+     * Returns a consumer that shows a warning in the health summary, or clears it if it is empty.
+     */
+    private Consumer<String> warning(String name) {
+        return text -> cluster.members.set(MembershipView.WARNING + name, text);
     }
 
     private void writePidFile() throws IOException {
@@ -216,7 +237,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         cluster.membership.awaitOpened();
         status.starting("loading services and checks");
         local.load(config.definitions());
-        reloader.reloadWatches(config);
+        reloader.reloadWatches(reloader.loaded());
         cluster.membership.onFatal(reason -> {
             log.error("shutting down after fatal gossip error: reason=\"{}\"", reason);
             shutdown.request(false);
@@ -237,7 +258,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     cluster::datacenterRejection,
                                     warnings ->
                                             cluster.members.announce(
-                                                    MembershipView.WARNING, warnings)));
+                                                    MembershipView.WARNING + "host_", warnings)));
             connectivity.onChange(monitor::checkNow);
         }
         // Announce this agent only after all steps that can fail. Other members must not mistake
@@ -312,6 +333,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                         out -> server.writeSnapshot(out, leaderTimeout),
                         snapshotAgent.interval(),
                         new SnapshotOwnerElection(cluster.membership, config.node().name()),
+                        cluster.members::set,
                         Clock.PLATFORM));
     }
 

@@ -3,6 +3,7 @@ package registry.agent;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -16,6 +17,7 @@ import registry.agent.dns.DnsServer;
 import registry.agent.http.HttpApi;
 import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
+import registry.agent.watch.HealthWatch;
 import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.common.os.DiskIo;
@@ -27,6 +29,8 @@ import registry.rpc.transport.TransportTls;
  * @param loaded the configuration that the agent started with
  * @param tls the TLS settings of the server RPC port, or null if it does not use TLS
  * @param watches the watch runner, or null if the HTTP API is disabled
+ * @param watchWarning receives a message if a health watch is not running, and otherwise an empty
+ *     string
  */
 record ConfigReloader(
         ConfigSources sources,
@@ -36,7 +40,8 @@ record ConfigReloader(
         HttpApi http,
         DnsServer dns,
         @Nullable TransportTls tls,
-        @Nullable WatchRunner watches) {
+        @Nullable WatchRunner watches,
+        Consumer<String> watchWarning) {
     private static final Logger log = LoggerFactory.getLogger(ConfigReloader.class);
 
     /**
@@ -68,7 +73,7 @@ record ConfigReloader(
         }
         local.reload(next.definitions());
         data.tokens.reload(next.acl().tokens());
-        reloadWatches(next);
+        reloadWatches(reloaded);
         local.updateNode(next.catalogNode(data.node.id()));
         local.discardCheckOutput(next.checks().discardOutput());
         AgentLog.setLevel(next.log().level());
@@ -102,8 +107,17 @@ record ConfigReloader(
         }
     }
 
-    void reloadWatches(AgentConfig config) {
-        List<WatchDefinition> definitions = config.definitions().watches();
+    void reloadWatches(LoadedConfig next) {
+        List<WatchDefinition> definitions = next.config().definitions().watches();
+        boolean isHealthWatchSkipped =
+                !next.healthWatchErrors().isEmpty()
+                        || watches == null
+                                && definitions.stream()
+                                        .anyMatch(each -> each.type().equals(HealthWatch.TYPE));
+        watchWarning.accept(
+                isHealthWatchSkipped
+                        ? "notifications are not delivered, because a health watch is misconfigured; see the agent's log"
+                        : "");
         if (watches != null) {
             watches.reload(definitions);
         } else if (!definitions.isEmpty()) {

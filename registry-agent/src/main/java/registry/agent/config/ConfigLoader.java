@@ -42,6 +42,7 @@ public final class ConfigLoader {
     private final HostDefaults hostDefaults;
     private final List<String> warnings = new ArrayList<>();
     private final List<String> errors = new ArrayList<>();
+    private final List<String> healthWatchErrors = new ArrayList<>();
     private final ObjectNode merged = JsonNodeFactory.instance.objectNode();
     private final Map<String, Bound<ServiceDefinition>> services = new LinkedHashMap<>();
     private final Map<String, Bound<CheckDefinition>> checks = new LinkedHashMap<>();
@@ -91,11 +92,15 @@ public final class ConfigLoader {
     static LoadedConfig reload(
             ConfigSources sources, LoadedConfig running, HostDefaults hostDefaults) {
         LoadedConfig next = load(sources, hostDefaults);
+        ConfigException.throwIf(
+                !next.healthWatchErrors().isEmpty(),
+                "%s",
+                String.join("\n", next.healthWatchErrors()));
         var effective = new Settings(running.withReloadableValuesOf(next), SettingsTable.CONFIG);
         AgentConfig config =
                 new ConfigBinder(effective, sources.devMode(), hostDefaults, _ -> {})
                         .bind(next.config().definitions());
-        return new LoadedConfig(config, next.warnings(), next.errors(), next.settings());
+        return new LoadedConfig(config, next.warnings(), next.errors(), List.of(), next.settings());
     }
 
     /**
@@ -201,7 +206,12 @@ public final class ConfigLoader {
         AgentConfig config = binder.bind(definitions);
         rejectForbiddenScripts(config);
         checkHttpsCertificate(config);
-        return new LoadedConfig(config, List.copyOf(warnings), List.copyOf(errors), merged);
+        return new LoadedConfig(
+                config,
+                List.copyOf(warnings),
+                List.copyOf(errors),
+                List.copyOf(healthWatchErrors),
+                merged);
     }
 
     /**
@@ -289,6 +299,10 @@ public final class ConfigLoader {
     }
 
     private void add(Source source) {
+        var binder = new DefinitionBinder(source.name(), source.file(), warnings::add);
+        Map<Integer, String> invalidWatches = binder.clearInvalidHealthWatches(source.tree());
+        errors.addAll(invalidWatches.values());
+        healthWatchErrors.addAll(invalidWatches.values());
         var findings = new ArrayList<KeyUsage>();
         ObjectNode tree =
                 SourceValidator.check(
@@ -312,7 +326,7 @@ public final class ConfigLoader {
                                                 paths.contains(",") ? "have" : "has",
                                                 reason)));
         var settings = new Settings(tree, SettingsTable.CONFIG);
-        var binder = new DefinitionBinder(source.name(), source.file(), warnings::add);
+
         for (Bound<ServiceDefinition> service : binder.services(settings)) {
             add(services, "service", service.definition().id(), service);
         }
@@ -320,7 +334,7 @@ public final class ConfigLoader {
             CheckDefinition check = bound.definition();
             add(checks, "check", check.id().isEmpty() ? check.name() : check.id(), bound);
         }
-        watches.addAll(binder.watches(tree));
+        watches.addAll(binder.watches(tree, invalidWatches.keySet()));
         tree.remove(DEFINITIONS);
         Settings.merge(merged, tree);
     }

@@ -13,8 +13,10 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
@@ -97,11 +99,51 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
         return new Bound<>(definition, source, path, firstViolation(rules.stream()).orElse(""));
     }
 
-    List<WatchDefinition> watches(JsonNode root) {
+    /**
+     * Empties each invalid {@code health} watch in a source that has not been validated yet, so
+     * that the agent can start without it. Returns the errors by the watch's position.
+     */
+    Map<Integer, String> clearInvalidHealthWatches(JsonNode raw) {
+        var errors = new TreeMap<Integer, String>();
+        JsonNode list = raw.path("watches");
+        List<JsonNode> watches = list.isArray() ? list.valueStream().toList() : List.of(list);
+        for (int index = 0; index < watches.size(); index++) {
+            if (watches.get(index) instanceof ObjectNode watch
+                    && watch.path("type").asText().equals("health")) {
+                try {
+                    checkHealthWatch(index, watch);
+                } catch (ConfigException e) {
+                    errors.put(index, String.valueOf(e.getMessage()).strip());
+                    watch.removeAll();
+                }
+            }
+        }
+        return errors;
+    }
+
+    private void checkHealthWatch(int index, ObjectNode raw) {
+        String path = "watches[%d]".formatted(index);
+        var watch = new WatchDefinition("health", SourceValidator.checkWatch(source, path, raw));
+        rejectIfInvalid(path, watch.validate());
+        requireHandler(path, watch);
+    }
+
+    private void requireHandler(String path, WatchDefinition watch) {
+        if (!watch.hasHandler()) {
+            throw parseError(
+                    path,
+                    "the watch has no handler; set args to run a command, or set handler_type to \"http\" and configure http_handler_config");
+        }
+    }
+
+    List<WatchDefinition> watches(JsonNode root, Set<Integer> skippedPositions) {
         var watches = new ArrayList<WatchDefinition>();
-        int index = 0;
-        for (JsonNode parameters : root.path("watches")) {
-            String path = "watches[%d]".formatted(index++);
+        for (int index = 0; index < root.path("watches").size(); index++) {
+            if (skippedPositions.contains(index)) {
+                continue;
+            }
+            JsonNode parameters = root.path("watches").path(index);
+            String path = "watches[%d]".formatted(index);
             var watch =
                     new WatchDefinition(
                             parameters.path("type").asText(""), (ObjectNode) parameters.deepCopy());
@@ -112,11 +154,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                 continue;
             }
             String problem = bind(watch, path, watch.rules().toList()).problem();
-            if (!watch.hasHandler()) {
-                throw parseError(
-                        path,
-                        "the watch has no handler; set args to run a command, or set handler_type to \"http\" and configure http_handler_config");
-            }
+            requireHandler(path, watch);
             if (problem.isEmpty()) {
                 watches.add(watch);
             } else {

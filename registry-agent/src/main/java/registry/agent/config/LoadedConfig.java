@@ -15,10 +15,16 @@ import registry.agent.config.ValueType.Section;
  * @param errors problems that disable part of the agent, such as HTTPS without a certificate. These
  *     errors make {@code registry validate} fail. The agent still starts, because its checks and
  *     DNS interface are not affected.
+ * @param healthWatchErrors those of the errors that concern a {@code health} watch. They also fail
+ *     a reload, so that a typo does not stop a working watch.
  * @param settings the merged values of all keys that were set, except services, checks and watches
  */
 public record LoadedConfig(
-        AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {
+        AgentConfig config,
+        List<String> warnings,
+        List<String> errors,
+        List<String> healthWatchErrors,
+        ObjectNode settings) {
     private static final Pattern RPC_TLS_KEY =
             Pattern.compile(
                     "(tls\\.(defaults|internal_rpc)\\.|auto_encrypt\\.|ca_|verify_).*|(cert|key)_file");

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import registry.agent.config.ValueType.Scalar;
@@ -57,8 +58,21 @@ final class SourceValidator {
         if (!raw.isObject() && !raw.isNull()) {
             throw tree.parseError("", "%s, expected an object".formatted(describe(raw)));
         }
-        ObjectNode checked = tree.section("", raw, section);
-        throwIf(!tree.unknown.isEmpty(), "failed to parse %s: %s", source, tree.unknownKeys());
+        return tree.root("", raw, section);
+    }
+
+    /**
+     * Validates the entry of {@code watches} at {@code path}, as {@link #check} does for a source.
+     */
+    static ObjectNode checkWatch(String source, String path, ObjectNode raw) {
+        Setting watches = Objects.requireNonNull(SettingsTable.CONFIG.keys().get("watches"));
+        return new SourceValidator(source, _ -> {})
+                .root(path, raw, ((Sections) watches.type()).of());
+    }
+
+    private ObjectNode root(String path, JsonNode raw, Section section) {
+        ObjectNode checked = section(path, raw, section);
+        throwIf(!unknown.isEmpty(), "failed to parse %s: %s", source, unknownKeys());
         return checked;
     }
 

@@ -88,7 +88,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                         !isHttp && !handler.equals("script"),
                         "Handler type '" + handler + "' not recognized"),
                 rule(isHttp && url.isEmpty(), "Requires 'path' to be set: " + URL_REQUIRED),
-                skipRule(isHttp && !url.matches("https?://.*"), URL_REQUIRED));
+                skipRule(isHttp && !url.matches("https?://[^/?#\\s]+([/?#].*)?"), URL_REQUIRED));
     }
 
     /** Returns whether the watch has a script or HTTP handler. */

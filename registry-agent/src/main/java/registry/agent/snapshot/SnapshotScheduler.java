@@ -3,16 +3,18 @@ package registry.agent.snapshot;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Objects;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.metrics.Metrics;
-import registry.api.ApiException;
 import registry.api.json.GoDuration;
 import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
+import registry.rpc.membership.MembershipView;
 
 /**
  * A background task that saves a snapshot whenever the newest one is at least one interval old.
@@ -32,6 +34,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private final Duration interval;
     private final Duration retryDelay;
     private final BooleanSupplier isOwner;
+    private final BiConsumer<String, String> metadata;
     private final Clock clock;
     private final Loop loop;
 
@@ -44,18 +47,22 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
      *
      * @param isOwner returns whether this process is currently responsible for saving the
      *     snapshots. Normally, it returns true in only one process at a time.
+     * @param metadata sets a key of the gossip metadata, from which the health summary learns the
+     *     outcome. An empty value removes the key.
      */
     public SnapshotScheduler(
             SnapshotStore store,
             SnapshotStore.Source source,
             Duration interval,
             BooleanSupplier isOwner,
+            BiConsumer<String, String> metadata,
             Clock clock) {
         this.store = store;
         this.source = source;
         this.interval = interval;
         this.retryDelay = retryDelay(interval);
         this.isOwner = isOwner;
+        this.metadata = metadata;
         this.clock = clock;
         this.loop = new Loop("snapshot-agent", clock, _ -> poll());
     }
@@ -72,6 +79,9 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private Duration poll() throws InterruptedException {
         if (isOwner.getAsBoolean()) {
             saveIfDue();
+            metadata.accept(MembershipView.LAST_SNAPSHOT, Objects.toString(lastSuccess, ""));
+        } else {
+            metadata.accept(MembershipView.SNAPSHOTS_FAILING, "");
         }
         return interval.compareTo(POLL_INTERVAL) < 0 ? interval : POLL_INTERVAL;
     }
@@ -92,26 +102,36 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             lastSuccess = now;
             lastFailure = null;
             failures = 0;
+            metadata.accept(MembershipView.SNAPSHOTS_FAILING, "");
             log.info(
                     "saved snapshot: id={} index={} bytes={}",
                     saved.id(),
                     saved.index(),
                     saved.bytes());
             return "";
-        } catch (IOException | ApiException e) {
+        } catch (IOException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
             lastFailure = now;
             failures++;
-            String reason =
-                    e instanceof ApiException apiError ? apiError.text() : DurableFiles.explain(e);
+            String reason = DurableFiles.explain(e);
+            metadata.accept(MembershipView.SNAPSHOTS_FAILING, warning(e));
             log.error(
                     "failed to save snapshot: retry_in={} error=\"{}\"",
                     GoDuration.format(retryDelay),
                     reason);
             return reason;
         }
+    }
+
+    /** Omits the command's output, which may contain secrets. */
+    private static String warning(IOException error) {
+        String cause =
+                error instanceof SnapshotStore.CommandException
+                        ? "snapshot_agent.command failed"
+                        : DurableFiles.reason(error);
+        return "scheduled snapshots are failing (%.100s); see the agent's log".formatted(cause);
     }
 
     private boolean checkDue(Instant now) throws IOException {

@@ -69,6 +69,15 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
      */
     public record Saved(long id, long index, long bytes) {}
 
+    /** A failure of {@code snapshot_agent.command}. */
+    static final class CommandException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        CommandException(String output) {
+            super("snapshot command failed: " + output);
+        }
+    }
+
     private record SnapshotFile(Path file, long id) {}
 
     public SnapshotStore {
@@ -195,7 +204,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         CheckResult result =
                 ScriptCheck.run(args, Duration.ofMillis(timeoutMillis), MAX_OUTPUT_BYTES);
         if (!result.status().equals(HealthCheck.PASSING)) {
-            throw new IOException("snapshot command failed: " + result.output().strip());
+            throw new CommandException(result.output().strip());
         }
     }
 

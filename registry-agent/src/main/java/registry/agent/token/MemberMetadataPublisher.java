@@ -87,4 +87,12 @@ public final class MemberMetadataPublisher implements MembershipView {
         }
         publish(callerMetadata);
     }
+
+    /** Sets one entry of this node's gossiped metadata, or removes it if the value is empty. */
+    public synchronized void set(String key, String value) {
+        if (!value.equals(agentMetadata.getOrDefault(key, ""))) {
+            agentMetadata.compute(key, (_, _) -> value.isEmpty() ? null : value);
+            publish(callerMetadata);
+        }
+    }
 }

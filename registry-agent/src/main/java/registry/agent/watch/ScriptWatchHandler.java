@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.OutputTail;
 import registry.agent.check.ScriptCheck;
+import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.common.os.DiskIo;
 import registry.common.os.HostEnvironment;
@@ -21,11 +22,19 @@ import registry.common.os.HostEnvironment;
  *
  * @param output the consumer of the last 4 KiB of the command's output after it exits, or null to
  *     inherit this process's stdout and stderr
+ * @param timeout the time after which the command is killed and counts as failed, or null for no
+ *     limit
  */
-public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String> output)
+public record ScriptWatchHandler(
+        List<String> command, @Nullable Consumer<String> output, @Nullable Duration timeout)
         implements WatchHandler {
     private static final int MAX_OUTPUT_BYTES = 4096;
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
+
+    /** Creates a handler without a timeout. */
+    public ScriptWatchHandler(List<String> command, @Nullable Consumer<String> output) {
+        this(command, output, null);
+    }
 
     /** Returns the command line that runs a script with {@code /bin/sh -c}. */
     public static List<String> inShell(String script) {
@@ -48,6 +57,9 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
             var outputTail = new OutputTail(MAX_OUTPUT_BYTES);
             Thread reader = outputTail.read(process.getInputStream());
             writeInput(process, result);
+            if (timeout != null && !process.waitFor(timeout)) {
+                throw new IOException("timed out after " + GoDuration.format(timeout));
+            }
             int code = process.waitFor();
             // Limit the wait, because background processes may keep the pipe open indefinitely.
             reader.join(OUTPUT_DRAIN_TIMEOUT);

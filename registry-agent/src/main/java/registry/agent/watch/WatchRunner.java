@@ -6,8 +6,10 @@ import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -34,16 +36,32 @@ public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
 
+    /** Without this limit, one hung script would silently block all later notifications. */
+    private static final Duration NOTIFICATION_TIMEOUT = Duration.ofMinutes(1);
+
     private final URI agent;
     private final ClientTls tls;
     private final WatchStore store;
+    private final Consumer<String> warning;
+
+    /** The threads of the health watches whose last delivery failed. */
+    @GuardedBy("itself")
+    private final Set<Thread> failing = new HashSet<>();
 
     @GuardedBy("this")
     private List<RunningWatch> running = List.of();
 
     private record RunningWatch(WatchDefinition definition, Thread thread) {}
 
-    public WatchRunner(URI agent, ClientTls tls, WatchStore store) {
+    /**
+     * Creates a runner without watches.
+     *
+     * @param warning receives a message while the last call of a health watch's handler has failed,
+     *     and otherwise an empty string. The message contains nothing from the handler's
+     *     configuration or output.
+     */
+    public WatchRunner(URI agent, ClientTls tls, WatchStore store, Consumer<String> warning) {
+        this.warning = warning;
         this.agent = agent;
         this.tls = tls;
         this.store = store;
@@ -103,7 +121,8 @@ public final class WatchRunner implements AutoCloseable {
         try (var client = RegistryClient.shortLived(agent, headers, tls)) {
             WatchHandler handler = handler(definition);
             if (definition.type().equals(HealthWatch.TYPE)) {
-                new HealthWatch(definition, client, handler, errorListener).run(saved, save);
+                new HealthWatch(definition, client, reportingFailures(handler), errorListener)
+                        .run(saved, save);
                 return;
             }
             new WatchLoop(
@@ -121,6 +140,35 @@ public final class WatchRunner implements AutoCloseable {
                     e.getMessage());
         } catch (InterruptedException e) {
             log.debug("watch stopped: type={}", definition.type());
+            setFailing(false);
+        }
+    }
+
+    private WatchHandler reportingFailures(WatchHandler handler) {
+        return (index, result) -> {
+            try {
+                boolean continues = handler.handle(index, result);
+                setFailing(false);
+                return continues;
+            } catch (IOException | RuntimeException e) {
+                setFailing(true);
+                throw new IOException(e.getMessage(), e);
+            }
+        };
+    }
+
+    private void setFailing(boolean isFailing) {
+        Thread watch = Thread.currentThread();
+        synchronized (failing) {
+            if (isFailing) {
+                failing.add(watch);
+            } else {
+                failing.remove(watch);
+            }
+            warning.accept(
+                    failing.isEmpty()
+                            ? ""
+                            : "notifications are not delivered, because the handler of a health watch is failing; see the agent's log");
         }
     }
 
@@ -158,7 +206,8 @@ public final class WatchRunner implements AutoCloseable {
                         log.debug(
                                 "watch handler output: type={} output=\"{}\"",
                                 definition.type(),
-                                output.strip()));
+                                output.strip()),
+                definition.type().equals(HealthWatch.TYPE) ? NOTIFICATION_TIMEOUT : null);
     }
 
     /** Stops all watches and waits up to two seconds for each of them to exit. */

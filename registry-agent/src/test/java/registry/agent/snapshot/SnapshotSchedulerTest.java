@@ -13,12 +13,14 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.agent.config.SnapshotAgentConfig;
 import registry.common.task.VirtualClock;
+import registry.rpc.membership.MembershipView;
 import registry.server.fsm.Fsm;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
@@ -37,7 +39,8 @@ class SnapshotSchedulerTest {
     private final VirtualClock clock = new VirtualClock();
     private byte[] archive = {};
     private @Nullable IOException failure;
-    private boolean isOwner = true;
+    private volatile boolean isOwner = true;
+    private final Map<String, String> metadata = new ConcurrentHashMap<>();
 
     @BeforeEach
     void createArchive() throws IOException {
@@ -68,6 +71,7 @@ class SnapshotSchedulerTest {
                 },
                 HOUR,
                 () -> isOwner,
+                metadata::put,
                 clock);
     }
 
@@ -183,5 +187,18 @@ class SnapshotSchedulerTest {
         isOwner = false;
         scheduler.read((name, value, labels) -> gauges.put(name, value));
         assertThat(gauges).isEmpty();
+    }
+
+    @Test
+    void withdrawsWarningWhenAnotherServerTakesOver() {
+        failure = new IOException("No space left on device");
+        try (var scheduler = scheduler(store(1, dir, ""))) {
+            scheduler.start();
+            clock.advance(Duration.ofSeconds(10));
+            assertThat(metadata.get(MembershipView.SNAPSHOTS_FAILING)).contains("No space left");
+            isOwner = false;
+            clock.advance(Duration.ofSeconds(10));
+            assertThat(metadata.get(MembershipView.SNAPSHOTS_FAILING)).isEmpty();
+        }
     }
 }

@@ -57,7 +57,7 @@ class WatchRunnerTest {
     @BeforeEach
     void start() throws IOException {
         agent = new FakeAgent();
-        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store);
+        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store, _ -> {});
     }
 
     @AfterEach
@@ -134,7 +134,7 @@ class WatchRunnerTest {
         await().untilAsserted(() -> assertThat(text("a") + text("b")).isEqualTo("1\n{}\n1\n{}\n"));
         await().until(() -> agent.requests().size() == 4);
         watchRunner.close();
-        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store);
+        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store, _ -> {});
         watchRunner.reload(List.of(appending("a"), appending("c")));
         await().untilAsserted(() -> assertThat(text("c")).isEqualTo("1\n{}\n"));
         watchRunner.reload(List.of(appending("a"), appending("b"), appending("c")));
@@ -159,7 +159,7 @@ class WatchRunnerTest {
                 assertThat(unanswered.getInputStream().readNBytes(4)).asString().isEqualTo("POST");
                 watchRunner.close();
             }
-            watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store);
+            watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store, _ -> {});
             watchRunner.reload(List.of(definition));
             try (Socket repeated = hook.accept()) {
                 assertThat(repeated.getInputStream().readNBytes(4)).asString().isEqualTo("POST");
@@ -216,5 +216,13 @@ class WatchRunnerTest {
                 .hasMessage("exec: \"nonexistent-program\": executable file not found in $PATH");
         assertThatThrownBy(() -> new ScriptWatchHandler(List.of("false"), null).handle(1, nothing))
                 .hasMessage("exit status 1");
+    }
+
+    @Test
+    void failsCommandThatExceedsItsTimeout() {
+        var handler =
+                new ScriptWatchHandler(List.of("sleep", "600"), _ -> {}, Duration.ofMillis(10));
+        assertThatThrownBy(() -> handler.handle(0, Json.mapper().nullNode()))
+                .hasMessage("timed out after 10ms");
     }
 }

@@ -23,6 +23,16 @@ public interface MembershipView {
     String DISK_STALLED = WARNING + "disk_stalled";
 
     /**
+     * The metadata key of the warning that a server publishes while its scheduled snapshots fail.
+     */
+    String SNAPSHOTS_FAILING = WARNING + "snapshots";
+
+    /**
+     * The metadata key for the time of a server's last successful scheduled snapshot, in ISO 8601.
+     */
+    String LAST_SNAPSHOT = "last_snapshot";
+
+    /**
      * The metadata key that marks a failed member whose agent has stopped but whose host is still
      * reachable.
      */
