@@ -38,6 +38,19 @@ final class Frontends {
     private static final String IS_FORWARDED = "{ so_name forwarded }";
     private static final String TRUSTED = "registry-trusted";
 
+    /**
+     * The conditions under which a request is rejected instead of routed. The map key is the host
+     * followed by the path, so the host must not contain a slash, and the service must see the same
+     * host and path as the lookup. HAProxy 2.6 guarantees neither: for example, it finds the path
+     * {@code /api} in the request target {@code metrics?/api}.
+     */
+    private static final List<String> MALFORMED_REQUESTS =
+            List.of(
+                    "{ req.fhdr_cnt(host) gt 1 }",
+                    "{ req.fhdr_cnt(host) eq 1 } !{ req.fhdr(host) -m reg -i '^([a-z0-9_-][a-z0-9._-]*|\\[[a-f0-9:.]+\\])?(:[0-9]*)?$' }",
+                    "!{ url_beg / } !{ url * } !{ url_reg -i '^[a-z]+://[^/?#@]+(/|$)' }",
+                    "!{ url_beg / } !{ url * } { req.fhdr_cnt(host) eq 0 }");
+
     private static final Predicate<String> SELECTS_BACKEND =
             Pattern.compile("\\s*(use|default)_backend\\s.*").asMatchPredicate();
 
@@ -157,6 +170,9 @@ final class Frontends {
         }
         out.addWithRules(
                 frontend.userLines().stream().filter(SELECTS_BACKEND.negate()).toList(), rules);
+        // These rules follow the user's rules, which may rewrite the host or the path.
+        MALFORMED_REQUESTS.forEach(
+                condition -> out.add("http-request deny deny_status 400 if " + condition));
         String lookup =
                 ",concat(,txn.route_path,/),map_beg(" + config.mapFile(settings.key()) + ")";
         String unless = " unless { var(txn.route) -m found }";
