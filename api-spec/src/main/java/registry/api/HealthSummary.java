@@ -97,6 +97,7 @@ public record HealthSummary(
         FOREIGN_CLIENTS(Subject.SERVERS),
         CERTIFICATE_EXPIRY(Subject.SERVERS),
         ACL_REPLICATION(Subject.SERVERS),
+        ACL_MISMATCH(Subject.SERVERS),
         CHECKS_FAILING(Subject.SERVICE),
         REQUESTS_FAILING(Subject.SERVICE),
         INSTANCES_UNREACHABLE(Subject.SERVICE),

@@ -41,6 +41,8 @@ public record ServerStatus(
             "Check that the servers are running and listed in retry_join, that all agents have the "
                     + "same gossip key, datacenter and TLS settings, and that ports 8300 and 8301 are open";
 
+    public static final String ACL_DISABLED = "disabled";
+
     public enum Phase {
         /** The server has no data, and waits to join or bootstrap a cluster. */
         EMPTY,
@@ -76,11 +78,12 @@ public record ServerStatus(
     }
 
     /**
-     * The state of a server's host and build.
+     * The state of a server's host, build and configuration.
      *
      * @param requiredFeatureLevel the feature level that the server's replicated state requires
+     * @param acl the default ACL policy, or {@link #ACL_DISABLED}
      */
-    public record Resources(boolean diskStalled, Heap heap, int requiredFeatureLevel) {}
+    public record Resources(boolean diskStalled, Heap heap, int requiredFeatureLevel, String acl) {}
 
     public record Heap(long maxBytes, boolean full) {}
 
@@ -103,6 +106,11 @@ public record ServerStatus(
 
     public boolean isMemberOf(String cluster) {
         return clusterId.equals(cluster) && phase.isMember();
+    }
+
+    /** Returns whether the server belongs to a cluster, or has no data and may still join it. */
+    public boolean belongsToOrMayJoin(String cluster) {
+        return clusterId.isEmpty() || clusterId.equals(cluster);
     }
 
     /** Returns whether the server serves its cluster, or will do so without an operator. */

@@ -46,7 +46,8 @@ class ClusterSelectorTest {
                 false,
                 ServerStatus.Raft.NOT_RUNNING,
                 new ClusterNotes(0, List.of(), ancestry, NONE, dismissed),
-                new ServerStatus.Resources(false, new ServerStatus.Heap(1, false), 1),
+                new ServerStatus.Resources(
+                        false, new ServerStatus.Heap(1, false), 1, ServerStatus.ACL_DISABLED),
                 List.of(),
                 "");
     }

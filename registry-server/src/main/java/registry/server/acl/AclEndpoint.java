@@ -30,6 +30,7 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
+import registry.rpc.membership.ServerStatus;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupTable;
 import registry.server.raft.Consensus;
@@ -277,6 +278,7 @@ public record AclEndpoint(
         // bootstrap that was already applied, because the retry must receive the stored result.
         if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
             op.requireAllowed(state);
+            requireEnabledOnAllServers();
         }
         var token = (ObjectNode) propose(op);
         if (op.reset() != 0) {
@@ -287,6 +289,21 @@ public record AclEndpoint(
             }
         }
         return ApiResponse.json(request, token.put("ID", token.path("SecretID").asText()));
+    }
+
+    private void requireEnabledOnAllServers() {
+        List<String> disabled =
+                consensus.statuses().stream()
+                        .filter(status -> status.belongsToOrMayJoin(consensus.clusterId()))
+                        .filter(status ->
+                                status.resources().acl().equals(ServerStatus.ACL_DISABLED))
+                        .map(status -> status.server().name())
+                        .toList();
+        if (!disabled.isEmpty()) {
+            throw ApiException.rejected(
+                    "cannot bootstrap while ACLs are disabled on %s: set acl.enabled = true there, and restart the agent",
+                    String.join(", ", disabled));
+        }
     }
 
     ApiResponse replication(State state, Authorizer caller, ServerRequest request) {

@@ -226,6 +226,7 @@ final class ClusterDriver implements AutoCloseable {
         }
         poller.poll(addresses);
         reportOtherClusters(current);
+        reportAclMismatches(current);
         return current.phase() == Phase.ACTIVE || current.status().needsOperator()
                 ? INTERVAL
                 : STARTUP_INTERVAL;
@@ -298,7 +299,10 @@ final class ClusterDriver implements AutoCloseable {
                         new ServerStatus.Resources(
                                 storage.isStalled(),
                                 MemoryAdmissionControl.report(heap),
-                                stateMachine.requiredFeatureLevel()),
+                                stateMachine.requiredFeatureLevel(),
+                                config.acl().enabled()
+                                        ? config.acl().defaultPolicy().toString()
+                                        : ServerStatus.ACL_DISABLED),
                         voters.removed(now)),
                 new ClusterView.Disk(
                         storage.owner(),
@@ -412,6 +416,22 @@ final class ClusterDriver implements AutoCloseable {
                         other.server().address(),
                         other.clusterId(),
                         current.clusterId());
+            }
+        }
+    }
+
+    private void reportAclMismatches(ClusterView current) {
+        String local = current.local().resources().acl();
+        for (ServerStatus other : current.responses()) {
+            String acl = other.resources().acl();
+            if (other.belongsToOrMayJoin(current.clusterId())
+                    && !acl.equals(local)
+                    && logLimiter.allows(other.server().nodeId() + " " + acl)) {
+                log.warn(
+                        "server has different ACL settings: server={} acl={} local_acl={}",
+                        other.server().name(),
+                        acl,
+                        local);
             }
         }
     }

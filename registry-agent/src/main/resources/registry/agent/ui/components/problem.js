@@ -22,6 +22,7 @@ const GUIDES = {
     server_unavailable: 'guides/troubleshooting.md#an-agent-is-unreachable',
     certificate_expiry: 'guides/renew-certificates.md#renew-a-certificate',
     acl_replication: 'guides/acl-replication.md',
+    acl_mismatch: 'guides/enable-acls.md',
     checks_failing: 'guides/troubleshooting.md#a-service-is-down-or-degraded',
     requests_failing: 'guides/troubleshooting.md#requests-fail-although-all-checks-pass',
     instances_unreachable: 'guides/troubleshooting.md#haproxy-returns-503',

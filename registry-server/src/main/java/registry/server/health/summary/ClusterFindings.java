@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.StringJoiner;
+import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -25,7 +27,7 @@ import registry.server.raft.Consensus;
 
 /**
  * The health summary findings about gossip members that belong to another cluster, and about
- * servers that wait for an operator.
+ * servers that wait for an operator or disagree about ACLs.
  */
 public final class ClusterFindings {
     private static final int MAX_NAMES = 5;
@@ -91,6 +93,7 @@ public final class ClusterFindings {
                                 .withId("server_waiting:" + name));
             }
         }
+        aclMismatch(statuses, mayName).ifPresent(problems::add);
         List<Peer> clients = foreign.stream().filter(member -> !member.server()).toList();
         if (!clients.isEmpty()) {
             problems.add(
@@ -131,6 +134,45 @@ public final class ClusterFindings {
                                 : problem)
                         + "."
                         + compare(statuses, _ -> mayName, now));
+    }
+
+    private static Optional<Problem> aclMismatch(
+            List<ServerStatus> statuses, Predicate<String> mayName) {
+        Map<String, List<String>> namesBySetting = new TreeMap<>();
+        for (ServerStatus status : statuses) {
+            if (status.belongsToOrMayJoin(statuses.getFirst().clusterId())) {
+                String acl = status.resources().acl();
+                String setting =
+                        acl.equals(ServerStatus.ACL_DISABLED)
+                                ? "ACLs are disabled"
+                                : "default_policy is " + acl;
+                namesBySetting
+                        .computeIfAbsent(setting, _ -> new ArrayList<>())
+                        .add(status.server().name());
+            }
+        }
+        if (namesBySetting.size() < 2) {
+            return Optional.empty();
+        }
+        var detail = new StringJoiner("; ").setEmptyValue("their names are hidden by ACLs");
+        namesBySetting.forEach((setting, names) -> {
+            List<String> readable = names.stream().filter(mayName).sorted().toList();
+            if (!readable.isEmpty()) {
+                detail.add(setting + " on " + String.join(", ", readable));
+            }
+        });
+        var advice =
+                new Advice(
+                        "Set the same acl.enabled and acl.default_policy on all servers, and restart the changed servers one at a time",
+                        "");
+        return Optional.of(
+                Problem.of(
+                                Kind.ACL_MISMATCH,
+                                State.DEGRADED,
+                                "",
+                                "The servers have different ACL settings",
+                                detail.toString())
+                        .withAdvice(List.of(advice)));
     }
 
     /** Returns the most advanced server of each cluster. */
