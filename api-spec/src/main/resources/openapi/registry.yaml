@@ -697,7 +697,7 @@ paths:
         - name: elections
           in: query
           allowEmptyValue: true
-          description: Includes leader elections in the response. The other filters do not apply to elections. A single-server cluster records no elections.
+          description: Includes leader elections and periods without a leader in the response. The other filters do not apply to them. A single-server cluster records no elections.
           schema: {type: string}
         - name: states
           in: query
@@ -4551,6 +4551,17 @@ components:
           type: array
           items: {$ref: '#/components/schemas/ServiceState'}
           description: The services that are not healthy, most severe first. The list includes services that are down because they have no instances.
+        ServerStates:
+          type: array
+          description: The Raft servers that the token can read, sorted by name. Unlike the catalog, this list stays current without a leader.
+          items:
+            type: object
+            properties:
+              Name: {type: string, description: Node name of the server.}
+              Leader: {type: boolean, description: Whether the server is the leader.}
+              Problem: {type: string, description: Why this voter is unavailable. Empty if it is available or is not a voter.}
+              LastSnapshot: {type: [string, 'null'], format: date-time, description: Time of the server's last successful scheduled snapshot. Null if none is known.}
+              SnapshotsFailing: {type: boolean, description: Whether the server's last scheduled snapshot failed.}
     HealthProblem:
       type: object
       description: One cause of failures, together with the services that it affects.
@@ -4625,7 +4636,7 @@ components:
         Node: {type: string}
         CheckID:
           type: string
-          description: ID of the check. Empty if a service instance was registered or deregistered. The reserved ID `_leader_election` means that `Node` was elected leader. The reserved ID `_service_state` means that the state of `ServiceName` in the health summary changed. No check can be registered with these IDs.
+          description: ID of the check. Empty if a service instance was registered or deregistered. The reserved ID `_leader_election` means that `Node` was elected leader. The reserved ID `_cluster_leader` changes to `critical` at the start of a period without a leader, and to `passing` at its end. The reserved ID `_service_state` means that the state of `ServiceName` in the health summary changed. No check can be registered with these IDs.
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}

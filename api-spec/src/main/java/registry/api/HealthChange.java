@@ -11,6 +11,7 @@ import registry.api.json.Strings;
  *       means that the node joined, failed, recovered or was removed.
  *   <li>A service instance was registered or deregistered. In this case, {@code checkId} is empty.
  *   <li>A server was elected leader.
+ *   <li>A period without a leader started or ended. See {@link #CLUSTER_LEADER}.
  *   <li>The state of a service in the health summary changed. See {@link #SERVICE_STATE}.
  * </ul>
  *
@@ -37,6 +38,12 @@ public record HealthChange(
     public static final String LEADER_ELECTION = "_leader_election";
 
     /**
+     * The {@code checkId} of the two entries that enclose a period without a leader. The first
+     * changes to critical and the second to passing. Both are recorded when the period ends.
+     */
+    public static final String CLUSTER_LEADER = "_cluster_leader";
+
+    /**
      * The {@code checkId} of an entry that records a change of a service's {@link
      * HealthSummary.State}. The state is an empty string if the service has no instances and that
      * is not a problem. A service that has always been healthy has no such entries.
@@ -49,6 +56,8 @@ public record HealthChange(
     /** The error for an attempt to register a check with a reserved ID. */
     public static final String RESERVED_ID_ERROR =
             "Check ID is reserved for the health history: use an ID other than \""
+                    + CLUSTER_LEADER
+                    + "\", \""
                     + LEADER_ELECTION
                     + "\" and \""
                     + SERVICE_STATE
@@ -61,7 +70,9 @@ public record HealthChange(
      * case-insensitive.
      */
     public static boolean isReservedId(String checkId) {
-        return checkId.equalsIgnoreCase(LEADER_ELECTION) || checkId.equalsIgnoreCase(SERVICE_STATE);
+        return checkId.equalsIgnoreCase(CLUSTER_LEADER)
+                || checkId.equalsIgnoreCase(LEADER_ELECTION)
+                || checkId.equalsIgnoreCase(SERVICE_STATE);
     }
 
     /**

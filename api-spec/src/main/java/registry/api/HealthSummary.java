@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param problems one problem for each cause, most severe first
  * @param serviceStates the services that are not healthy, most severe first. The service in the
  *     request's {@code service} parameter is included even if it is healthy.
+ * @param serverStates the Raft servers that the caller may read, sorted by name
  */
 public record HealthSummary(
         State state,
@@ -32,7 +33,58 @@ public record HealthSummary(
         int services,
         @Nullable Totals totals,
         List<Problem> problems,
-        List<ServiceState> serviceStates) {
+        List<ServiceState> serviceStates,
+        List<ServerState> serverStates) {
+
+    /** Creates a summary without server states. */
+    public HealthSummary(
+            State state,
+            String message,
+            boolean leader,
+            boolean complete,
+            int services,
+            @Nullable Totals totals,
+            List<Problem> problems,
+            List<ServiceState> serviceStates) {
+        this(
+                state,
+                message,
+                leader,
+                complete,
+                services,
+                totals,
+                problems,
+                serviceStates,
+                List.of());
+    }
+
+    public HealthSummary withServerStates(List<ServerState> servers) {
+        return new HealthSummary(
+                state,
+                message,
+                leader,
+                complete,
+                services,
+                totals,
+                problems,
+                serviceStates,
+                servers);
+    }
+
+    /**
+     * The state of one server. Unlike the catalog, it stays current without a leader.
+     *
+     * @param problem why this voter is unavailable, or an empty string
+     * @param lastSnapshot the time of its last successful scheduled snapshot, or null if none is
+     *     known
+     */
+    public record ServerState(
+            String name,
+            boolean leader,
+            String problem,
+            @Nullable Instant lastSnapshot,
+            boolean snapshotsFailing) {}
+
     /**
      * The number of service instances, nodes and servers in the cluster. Instances and nodes are
      * counted only if the caller's token can read them.

@@ -315,17 +315,7 @@ public final class Browser implements AutoCloseable {
             var feature = Map.of("name", "prefers-color-scheme", "value", scheme);
             call("Emulation.setEmulatedMedia", Map.of("features", List.of(feature)));
             for (int width : List.of(1360, 390)) {
-                call(
-                        "Emulation.setDeviceMetricsOverride",
-                        Map.of(
-                                "width",
-                                width,
-                                "height",
-                                800,
-                                "deviceScaleFactor",
-                                1,
-                                "mobile",
-                                false));
+                setWidth(width);
                 assertThat(value(FIND_VIOLATIONS).toString())
                         .as("violations on %s (%s, %d px)", value("location.hash"), scheme, width)
                         .isEqualTo("[]");
@@ -333,6 +323,24 @@ public final class Browser implements AutoCloseable {
         }
         call("Emulation.setEmulatedMedia", Map.of("features", List.of()));
         call("Emulation.clearDeviceMetricsOverride", Map.of());
+    }
+
+    /** Fails if the navigation is clipped or the page scrolls sideways at any common width. */
+    public void assertNothingIsClipped() {
+        for (int width : List.of(360, 390, 768, 1181, 1280)) {
+            setWidth(width);
+            String clipped =
+                    all("html, header, header .tabs")
+                            + ".filter(each => each.scrollWidth > each.clientWidth).map(each => each.tagName)";
+            assertThat(value(clipped).toString()).as("clipped at %d px", width).isEqualTo("[]");
+        }
+        call("Emulation.clearDeviceMetricsOverride", Map.of());
+    }
+
+    private void setWidth(int width) {
+        call(
+                "Emulation.setDeviceMetricsOverride",
+                Map.of("width", width, "height", 800, "deviceScaleFactor", 1, "mobile", false));
     }
 
     private static String all(String selector) {

@@ -187,7 +187,7 @@ final class UiIT {
         open("#/?q=batch-");
 
         browser.awaitText("h1", "Cluster is healthy");
-        browser.awaitTexts(".total-value", "4", "4", "2", "1", "0");
+        browser.awaitTexts(".total-value", "4", "4", "2", "1", "0", "–", "0");
         browser.awaitTexts(".routine summary .subject", "3 instances registered");
         browser.click(".routine summary", "");
         browser.awaitTexts(".routine li .subject a", "batch-3", "batch-2", "batch-1");

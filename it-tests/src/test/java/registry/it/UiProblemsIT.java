@@ -111,7 +111,7 @@ final class UiProblemsIT {
         assertThat(browser.texts(".render-error")).hasSize(2);
         assertThat(browser.texts(".problem h3")).hasSize(2);
         assertThat(browser.texts(".cause")).hasSize(1);
-        assertThat(browser.texts(".total")).hasSize(4);
+        assertThat(browser.texts(".total")).hasSize(6);
         assertThat(browser.texts(".change")).isNotEmpty();
 
         replaceSummary(summary(true, problems));

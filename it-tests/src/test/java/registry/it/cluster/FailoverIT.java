@@ -274,6 +274,7 @@ final class FailoverIT {
                             .containsExactly(killedLeader.name());
                     String history = "/v1/health/history?check=_leader_election";
                     assertThat(getJson(client, history + "&elections").findValuesAsText("Node"))
+                            .filteredOn(node -> !node.isEmpty())
                             .startsWith(leader);
                     assertThat(getJson(client, history)).isEmpty();
                 });

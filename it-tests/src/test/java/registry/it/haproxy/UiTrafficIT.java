@@ -1,5 +1,6 @@
 package registry.it.haproxy;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
@@ -60,6 +61,17 @@ final class UiTrafficIT {
             browser.awaitTexts(".routes b", "shop.example.org/cart", "Default route");
             browser.awaitTexts(".target b", "n1/stable", "n1/canary");
             browser.awaitTexts(".share", "80% of the traffic", "20% of the traffic");
+            browser.awaitText(".backend.passing", "2 of 2 instances up");
+
+            browser.click("header a", "Overview");
+            browser.awaitText(".total[href='#/haproxy']:has(.passing)", "n1");
+            setCheck(site, "canary", "fail");
+            browser.click("header a", "HAProxy");
+            browser.awaitText("tr:has(.warning)", "1 of 2 instances passing");
+            browser.awaitText("tr:has(.warning)", "1 instance up");
+            assertThat(browser.texts("tr")).noneMatch(row -> row.contains("1 of 1"));
+            setCheck(site, "canary", "pass");
+            browser.click("tr:has(.passing) a", "web");
             browser.awaitText(".backend.passing", "2 of 2 instances up");
 
             try (var _ = new LoadGenerator(site.frontendPort(), 100)) {

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import registry.api.HealthChange;
 import registry.api.Node;
 import registry.rpc.ServerRequest;
 import registry.rpc.acl.Authorizer;
@@ -39,7 +40,11 @@ public final class CatalogFeature implements Feature {
                         MemoryAccounting.untilFull()),
                 TableSpec.filtered(
                         HealthHistoryTable.CHANGES,
-                        (caller, change) -> canRead(caller, change.node(), change.serviceName()),
+                        // Whether there is a leader is public, as in /v1/status/leader.
+                        (caller, change) ->
+                                change.checkId().equals(HealthChange.CLUSTER_LEADER)
+                                                && change.node().isEmpty()
+                                        || canRead(caller, change.node(), change.serviceName()),
                         MemoryAccounting.exempt()));
     }
 
@@ -49,7 +54,8 @@ public final class CatalogFeature implements Feature {
                 CommandType.of(1, CatalogOp.Register.class, ResultType.BOOLEAN),
                 CommandType.of(2, CatalogOp.Deregister.class, ResultType.BOOLEAN),
                 CommandType.of(60, CatalogOp.RecordElection.class, ResultType.BOOLEAN),
-                CommandType.of(61, CatalogOp.RecordServiceStates.class, ResultType.BOOLEAN));
+                CommandType.of(61, CatalogOp.RecordServiceStates.class, ResultType.BOOLEAN),
+                CommandType.of(62, CatalogOp.RecordLeaderlessPeriod.class, ResultType.BOOLEAN));
     }
 
     @Override

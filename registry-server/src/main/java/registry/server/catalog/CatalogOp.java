@@ -76,6 +76,18 @@ public sealed interface CatalogOp extends Op<Boolean> {
         }
     }
 
+    /**
+     * A command that records in the health history that there was no leader from {@code start}
+     * until now.
+     */
+    record RecordLeaderlessPeriod(Instant start) implements CatalogOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            HealthHistoryTable.recordLeaderlessPeriod(tx, start);
+            return true;
+        }
+    }
+
     /** A command that adds a leader election to the health history. */
     record RecordElection(String node, long term) implements CatalogOp {
         @Override

@@ -97,6 +97,16 @@ public final class HealthHistoryTable {
         });
     }
 
+    static void recordLeaderlessPeriod(Tx tx, Instant start) {
+        HealthCheck subject =
+                HealthCheck.of(check -> {
+                    check.checkId = HealthChange.CLUSTER_LEADER;
+                    check.name = "Cluster leader";
+                });
+        add(tx, start, subject, HealthCheck.PASSING, HealthCheck.CRITICAL, "");
+        add(tx, tx.wallClock(), subject, HealthCheck.CRITICAL, HealthCheck.PASSING, "");
+    }
+
     /** Records that a server has been elected leader for a Raft term. */
     static void recordElection(Tx tx, String node, long term) {
         HealthCheck subject =

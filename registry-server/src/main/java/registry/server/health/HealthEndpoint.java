@@ -236,9 +236,10 @@ public final class HealthEndpoint {
     /**
      * Returns a filter for the changes that match the {@code service}, {@code node} and {@code
      * check} parameters. With the {@code node-checks} flag, {@code service} also matches changes to
-     * node-level checks on the nodes that run or have run the service. Leader elections are
-     * included whenever the {@code elections} flag is set, regardless of the other parameters.
-     * Changes of a service's state are included only with the {@code states} flag.
+     * node-level checks on the nodes that run or have run the service. Leader elections and periods
+     * without a leader are included whenever the {@code elections} flag is set, regardless of the
+     * other parameters. Changes of a service's state are included only with the {@code states}
+     * flag.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
         Predicate<HealthChange> serviceFilter =
@@ -258,7 +259,7 @@ public final class HealthEndpoint {
         boolean withStates = request.has("states");
         return change ->
                 switch (change.checkId()) {
-                    case HealthChange.LEADER_ELECTION -> withElections;
+                    case HealthChange.LEADER_ELECTION, HealthChange.CLUSTER_LEADER -> withElections;
                     case HealthChange.SERVICE_STATE -> withStates && selected.test(change);
                     default -> selected.test(change);
                 };

@@ -2,8 +2,8 @@
 import {useState} from '../vendor/preact.js';
 import {firstLine, formatDuration, nameList, plural} from '../lib/format.js';
 import {
-    changeTerms, describeChange, groupChanges, isElection, isNodeJoin, isRegistrationChange,
-    isStateChange,
+    changeTerms, describeChange, groupChanges, isElection, isLeaderlessChange, isNodeJoin,
+    isRegistrationChange, isStateChange,
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
@@ -40,6 +40,9 @@ function Subject({change}) {
     const {ServiceName, ServiceID, Node, CheckID} = change;
     if (isStateChange(change)) {
         return html`<b><${ServiceLink} name=${ServiceName}/></b>`;
+    }
+    if (isLeaderlessChange(change)) {
+        return html`<b><a href="#/cluster">Cluster</a></b>`;
     }
     if (!ServiceID) {
         const showsCheck = CheckID !== SERF_HEALTH && !isElection(change);

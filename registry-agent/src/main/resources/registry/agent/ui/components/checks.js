@@ -3,6 +3,7 @@ import {request, url} from '../lib/api.js';
 import {curlCommand, formatTime, longText, sanitize, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {checkOutput, checkStatus, SERF_HEALTH, SERVERS_SERVICE, urgency} from '../lib/status.js';
+import {confirmed} from '../lib/summary.js';
 import {Action} from './action.js';
 import {Section} from './page.js';
 import {Status} from './status.js';
@@ -36,8 +37,8 @@ function Check({check}) {
             <summary>
                 <span class="disclosure"></span>
                 <b><${Name} text=${check.Name}/></b>
-                <${Status} status=${status} labeled/>
-                ${check.Since && html`
+                <${Status} status=${confirmed(status)} labeled/>
+                ${check.Since && confirmed(status) === status && html`
                     <small>
                         for <${Age} time=${check.Since}/>, since ${formatTime(check.Since)}
                     </small>`}

@@ -3,7 +3,8 @@ import {firstLine, formatAddress} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {matches, metaTerms, tagTerms} from '../lib/search.js';
-import {checkOutput, checkStatus, combinedStatus} from '../lib/status.js';
+import {checkOutput, checkStatus} from '../lib/status.js';
+import {instanceStatus} from '../lib/summary.js';
 import {statusColumn, Table} from './table.js';
 import {Age, Link, NodeLink, ServiceLink, Tags} from './text.js';
 
@@ -16,7 +17,7 @@ function decisiveCheck(checks, status) {
 }
 
 function toRow({Node, Service, Checks}) {
-    const status = combinedStatus(Checks);
+    const status = instanceStatus(Service.Service, Node.Node, Checks);
     const address = formatAddress(Service.Address || Node.Address, Service.Port);
     return {node: Node.Node, service: Service, checks: Checks, status, address};
 }
@@ -73,7 +74,7 @@ const columns = onNode => [
         class: 'output wide-cell',
         width: '6fr',
         cell: ({checks, status}) =>
-            status !== 'passing' && firstLine(checkOutput(decisiveCheck(checks, status))),
+            status !== 'passing' && firstLine(checkOutput(decisiveCheck(checks, status) ?? {})),
     },
 ];
 

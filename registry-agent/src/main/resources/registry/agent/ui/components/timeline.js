@@ -3,9 +3,13 @@ import {useState} from '../vendor/preact.js';
 import {
     DAY, firstLine, formatDuration, formatTick, formatTime, HOUR, MINUTE,
 } from '../lib/format.js';
-import {isElection, isStateChange, statePeriods, statusPeriods} from '../lib/history.js';
+import {
+    isElection, isLeaderlessChange, isStateChange, leaderlessPeriods, markUnknown, statePeriods,
+    statusPeriods,
+} from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {mostUrgent, urgency} from '../lib/status.js';
+import {hasNoLeader, healthSummary, lastLeaderContact} from '../lib/store.js';
 import {Section} from './page.js';
 import {Name} from './text.js';
 
@@ -37,7 +41,8 @@ const MIN_BAR_PERCENT = 0.3;
  */
 export const checkLane = (label, changes, checks) => ({
     label,
-    periodsUntil: now => statusPeriods(changes.filter(change => !isElection(change)), checks, now),
+    periodsUntil: now => statusPeriods(
+        changes.filter(change => !isElection(change) && !isLeaderlessChange(change)), checks, now),
 });
 
 /**
@@ -82,10 +87,21 @@ function initialRange(history, now) {
     return RANGES.find(range => range > age) ?? RANGES.at(-1);
 }
 
+/** Returns the periods without a leader, including the current one, which is not recorded yet. */
+function unknownPeriods(history, now) {
+    const recorded = leaderlessPeriods(history);
+    if (!hasNoLeader()) {
+        return recorded;
+    }
+    const since = healthSummary().Problems.find(problem => problem.Kind === 'no_leader')?.Since;
+    const times = [since, history[0]?.Time].map(time => Date.parse(time) || 0);
+    return [{start: Math.max(lastLeaderContact(), ...times), end: now}, ...recorded];
+}
+
 /** Returns the lanes that have a period after `start`: the main lane, and then failures first. */
-function visibleLanes(lanes, start, now) {
+function visibleLanes(lanes, unknown, start, now) {
     return lanes.map(({label, periodsUntil, isMain}) => {
-        const periods = periodsUntil(now)
+        const periods = markUnknown(periodsUntil(now), unknown)
             .filter(period => period.end > start)
             .map(period => ({...period, start: Math.max(period.start, start)}));
         const rank = isMain ? -1 : urgency(mostUrgent(periods.map(period => period.status)));
@@ -109,7 +125,8 @@ export function Timeline({history, lanes}) {
     const axis = {start: now - range, range};
     // If the response was truncated, the status before its oldest change is not known.
     const knownSince = history.length < HISTORY_LIMIT ? 0 : Date.parse(history.at(-1).Time);
-    const visible = visibleLanes(lanes, Math.max(axis.start, knownSince), now);
+    const unknown = unknownPeriods(history, now).filter(period => period.end > axis.start);
+    const visible = visibleLanes(lanes, unknown, Math.max(axis.start, knownSince), now);
     const elections =
         history.filter(change => isElection(change) && Date.parse(change.Time) > axis.start);
     const description =
@@ -128,6 +145,8 @@ export function Timeline({history, lanes}) {
                     <${Elections} elections=${elections} axis=${axis}/>`}
                 <${Ticks} axis=${axis}/>
             </div>
+            ${unknown.length > 0 && html`
+                <p class="footnote">Gray bars: health is unknown, because there was no leader.</p>`}
             ${visible.length > MAX_LANES && html`
                 <p class="footnote">Showing ${MAX_LANES} of ${visible.length}, failures first.</p>`}
             ${knownSince > axis.start && html`

@@ -1,10 +1,13 @@
 // The traffic view: how each HAProxy routes requests to the instances of a service.
 import {useState} from '../vendor/preact.js';
 import {formatAddress, formatTime, plural, sanitize} from '../lib/format.js';
-import {backendStatus, haproxyReports, isUnavailable} from '../lib/haproxy-reports.js';
+import {
+    backendStatus, haproxyReports, impairedService, isUnavailable,
+} from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {combinedStatus, urgency} from '../lib/status.js';
+import {confirmed} from '../lib/summary.js';
 import {DocsLink} from './docs.js';
 import {Notice, Section} from './page.js';
 import {Status} from './status.js';
@@ -24,7 +27,7 @@ const SERVER_STATES = new Map([
 
 export function describeServerState(state, reason) {
     const [status, label] = SERVER_STATES.get(state) ?? ['unknown', state];
-    return {status, label: reason ? `${label} (${reason})` : label};
+    return {status: confirmed(status), label: reason ? `${label} (${reason})` : label};
 }
 
 /**
@@ -78,9 +81,13 @@ function targetsOf(backend, entries) {
 }
 
 /** Describes in one phrase where a backend sends requests. */
-export function describeBackend({up, instances, backup}) {
+export function describeBackend(backend) {
+    const {up, instances, backup} = backend;
     if (up > 0) {
-        return `${up} of ${plural(instances, 'instance')} up`;
+        // The report does not count the instances that their checks exclude.
+        return impairedService(backend)
+            ? `${plural(up, 'instance')} up`
+            : `${up} of ${plural(instances, 'instance')} up`;
     }
     return backup ? `Failed over to ${sanitize(backup)}` : 'No instance available';
 }

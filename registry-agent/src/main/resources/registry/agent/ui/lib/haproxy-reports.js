@@ -2,13 +2,10 @@
 import {decodeBase64, decodeUtf8} from './encoding.js';
 import {mostUrgent} from './status.js';
 import {query} from './store.js';
-import {problemsOf, worstStatus} from './summary.js';
+import {affects, confirmed, problemsOf, serviceHealth, serviceState, worstStatus} from './summary.js';
 
 export const REPORT_PREFIX = 'registry-haproxy/';
 export const HAPROXY_REPORTS = `/v1/kv/${REPORT_PREFIX}?recurse`;
-
-/** The error rate at or above which the health summary considers a service down. */
-const DOWN_ERROR_PERCENT = 90;
 
 /** The fields of a report, with their defaults. An array contains the template of its items. */
 const REPORT_TEMPLATE = {
@@ -65,9 +62,11 @@ function parseJson(text) {
 function parseReport({Key, Value, Session}) {
     const json = parseJson(decodeUtf8(decodeBase64(Value)));
     const report = conform(REPORT_TEMPLATE, json);
+    const node = report.node || Key.split('/')[1];
     return {
         ...report,
-        node: report.node || Key.split('/')[1],
+        node,
+        services: report.services.map(backend => ({...backend, node})),
         key: Key,
         // registry-haproxy holds a lock on its report for as long as it runs.
         running: Boolean(Session),
@@ -89,19 +88,31 @@ export function haproxyReports() {
 /** Returns whether a backend has neither an instance nor a backup that can serve requests. */
 export const isUnavailable = ({up, backup}) => up === 0 && !backup;
 
-/** Returns the status of a backend as its clients experience it. */
+/** Returns the state of a backend's service if some of its instances are not passing. */
+export function impairedService({service, datacenter}) {
+    const state = datacenter ? undefined : serviceState(service);
+    return state?.Healthy < state?.Instances ? state : undefined;
+}
+
+/**
+ * Returns the status of a backend. The health summary determines how severe a problem is, and the
+ * report only shows whether this backend takes part in it.
+ */
 export function backendStatus(backend) {
-    const {up, failedPercent, differences, stale} = backend;
-    if (isUnavailable(backend) || failedPercent >= DOWN_ERROR_PERCENT) {
-        return 'critical';
+    const {node, service, datacenter, up, failedPercent, differences, stale} = backend;
+    const status = confirmed(mostUrgent([
+        datacenter ? 'passing' : serviceHealth(service).status,
+        worstStatus(problemsOf('haproxy', node).filter(problem => affects(problem, service))),
+    ]));
+    if (up === 0 || failedPercent > 0 || differences.length > 0 || stale) {
+        return status === 'passing' ? 'unknown' : status;
     }
-    const isDegraded = up === 0 || failedPercent > 0 || differences.length > 0 || stale;
-    return isDegraded ? 'warning' : 'passing';
+    return status === 'critical' ? 'warning' : status;
 }
 
 /** Returns the most urgent status of an HAProxy and its backends. */
 export function reportStatus(report) {
     const own = worstStatus(problemsOf('haproxy', report.node));
     const backends = report.running ? report.services.map(backendStatus) : ['unknown'];
-    return mostUrgent([own, ...backends]);
+    return confirmed(mostUrgent([own, ...backends]));
 }

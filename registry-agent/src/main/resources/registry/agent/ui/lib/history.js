@@ -8,10 +8,17 @@ const LEADER_ELECTION = '_leader_election';
 /** The CheckID of an entry that records a change of a service's state in the health summary. */
 const SERVICE_STATE = '_service_state';
 
+/** The CheckID of the entries that record the start and the end of a period without a leader. */
+const CLUSTER_LEADER = '_cluster_leader';
+
+const NO_LEADER = {status: 'unknown', text: 'No leader, so health was not recorded'};
+
 /** The minimum number of consecutive routine changes that are collapsed into one group. */
 const MIN_COLLAPSED_CHANGES = 3;
 
 export const isElection = change => change.CheckID === LEADER_ELECTION;
+
+export const isLeaderlessChange = change => change.CheckID === CLUSTER_LEADER;
 
 export const isStateChange = change => change.CheckID === SERVICE_STATE;
 
@@ -33,6 +40,9 @@ export function describeChange(change) {
     const {CheckID, From, To, Output} = change;
     if (isElection(change)) {
         return {status: 'event', text: `Elected leader (${Output})`};
+    }
+    if (isLeaderlessChange(change)) {
+        return To === 'passing' ? {status: To, text: 'The cluster has a leader again'} : NO_LEADER;
     }
     if (isStateChange(change)) {
         return To
@@ -160,6 +170,36 @@ export function statePeriods(changes, instancePeriods, now) {
     })).filter(part => part.start < part.end);
     return periods.flatMap(period =>
         period.status === 'passing' || period.start === 0 ? whileExisting(period) : period);
+}
+
+/** Returns the start and end of each recorded period without a leader, newest first. */
+export function leaderlessPeriods(history) {
+    const changes = history.filter(isLeaderlessChange);
+    return changes.flatMap((change, position) => change.To === 'passing'
+        ? {start: Date.parse(changes[position + 1]?.Time) || 0, end: Date.parse(change.Time)}
+        : []);
+}
+
+/** Replaces the parts of the periods that overlap a period without a leader with "unknown". */
+export const markUnknown = (periods, leaderless) => leaderless.reduce(
+    (marked, gap) => marked.flatMap(period => gap.start >= period.end || gap.end <= period.start
+        ? period
+        : split(period, gap)),
+    periods);
+
+const split = (period, gap) => [
+    {...period, start: gap.end},
+    {...NO_LEADER, start: Math.max(period.start, gap.start), end: Math.min(period.end, gap.end)},
+    {...period, end: gap.start},
+].filter(part => part.start < part.end);
+
+/** Returns the checks, with the passing ones starting after the last period without a leader. */
+export function limitPassingDurations(checks, history) {
+    const end = history?.find(isLeaderlessChange)?.Time;
+    return checks.map(check =>
+        check.Status === 'passing' && Date.parse(check.Since) < Date.parse(end)
+            ? {...check, Since: end}
+            : check);
 }
 
 /** Merges overlapping and adjacent periods. */

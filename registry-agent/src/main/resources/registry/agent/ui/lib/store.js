@@ -232,11 +232,12 @@ async function fetchSummary(signal) {
     }
 }
 
-/** Adds the previous problems and service states to a summary that no server has evaluated. */
+/** Adds the previous problems and states to a summary that no server has evaluated. */
 function withLastKnownState(next, previous) {
     const lastProblems = previous?.Problems.filter(problem => problem.Subject !== 'servers') ?? [];
     const Problems = [...next.Problems, ...lastProblems];
-    return {...previous, ...next, Problems, ServiceStates: previous?.ServiceStates};
+    const {ServiceStates, ServerStates} = previous ?? {};
+    return {...previous, ...next, Problems, ServiceStates, ServerStates};
 }
 
 function summaryOfError(error) {

@@ -1,7 +1,14 @@
-// Looks up problems and service states in the health summary. The servers group the problems by
-// cause and write their texts, so the UI only displays them.
-import {mostUrgent, problemStatus} from './status.js';
+// The source of the current statuses on all pages. They come from the health summary, in which the
+// servers group the problems by cause and write their texts.
+import {formatNumber, plural} from './format.js';
+import {combinedStatus, mostUrgent, problemStatus, SERVERS_SERVICE} from './status.js';
 import {healthSummary} from './store.js';
+
+/** Turns "passing" into "unknown" unless a leader confirms it, because no failure is recorded. */
+export function confirmed(status) {
+    const {Leader, Totals} = healthSummary() ?? {};
+    return status === 'passing' && !(Leader && Totals) ? 'unknown' : status;
+}
 
 const allProblems = () => healthSummary()?.Problems ?? [];
 
@@ -12,10 +19,15 @@ export const serviceKey = name => name.toLowerCase();
 export const problemsOf = (subject, node) =>
     allProblems().filter(problem => problem.Subject === subject && problem.Name === node);
 
-export const nodeProblems = () => allProblems().filter(problem => problem.Subject === 'node');
+export const problemsAbout = subject =>
+    allProblems().filter(problem => problem.Subject === subject);
 
-export const problemsAffecting = service => allProblems().filter(problem =>
-    problem.Services?.some(name => serviceKey(name) === serviceKey(service)));
+export const affects = (problem, service) => service === SERVERS_SERVICE
+    ? problem.Subject === 'servers'
+    : problem.Services?.some(name => serviceKey(name) === serviceKey(service));
+
+export const problemsAffecting = service =>
+    allProblems().filter(problem => affects(problem, service));
 
 /** Returns the most urgent status of the problems, or "passing" if there are none. */
 export const worstStatus = problems => mostUrgent(problems.map(problemStatus));
@@ -36,3 +48,46 @@ export function serviceState(name) {
     }
     return statesByKey.get(states).get(serviceKey(name));
 }
+
+export const serverStates = () => healthSummary()?.ServerStates ?? [];
+
+/** Returns the state of the server on a node, or undefined if the node is not a server. */
+export const serverState = node => serverStates().find(server => server.Name === node);
+
+/** Returns the status of the servers as a group, and its description. */
+export function serversHealth() {
+    const {Leader, Totals} = healthSummary() ?? {};
+    if (!Totals) {
+        return {status: 'unknown', detail: 'Unknown'};
+    }
+    const {Servers, HealthyServers} = Totals;
+    const status = HealthyServers < Servers ? 'warning' : 'passing';
+    return {
+        status: Leader ? status : 'critical',
+        detail: `${HealthyServers} of ${plural(Servers, 'server')} available`,
+    };
+}
+
+/** Returns the status of a service and its description. */
+export function serviceHealth(name, instanceCount = 0) {
+    if (name === SERVERS_SERVICE) {
+        return serversHealth();
+    }
+    const state = serviceState(name);
+    const status = confirmed(problemStatus(state));
+    const instances = plural(instanceCount, 'instance');
+    const detail = status === 'passing'
+        ? `${formatNumber(instanceCount)} of ${instances} passing`
+        : `${instances}, health unknown`;
+    return {status, detail: state?.Detail ?? detail};
+}
+
+const serverStatus = node => serverState(node)?.Problem ? 'critical' : 'passing';
+
+/** Returns the status of a node, given its node checks. Passing checks may be omitted. */
+export const nodeStatus = (name, checks) => confirmed(mostUrgent(
+    [combinedStatus(checks), worstStatus(problemsOf('node', name)), serverStatus(name)]));
+
+/** Returns the status of an instance, given its own checks and those of its node. */
+export const instanceStatus = (service, node, checks) => confirmed(mostUrgent(
+    [combinedStatus(checks), service === SERVERS_SERVICE ? serverStatus(node) : 'passing']));

@@ -3,7 +3,8 @@ import {remoteDatacenter} from '../lib/config.js';
 import {capitalize, formatAddress, plural, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
-import {query} from '../lib/store.js';
+import {hasNoLeader, healthSummary, query} from '../lib/store.js';
+import {confirmed, serversHealth, serverState, serverStates} from '../lib/summary.js';
 import {DocsLink} from '../components/docs.js';
 import {ListResult, Notice, PageHeader, Pending, Section} from '../components/page.js';
 import {statusColumn, Table} from '../components/table.js';
@@ -42,12 +43,16 @@ function HeapWarning() {
 
 function Servers({search}) {
     const result = query(AUTOPILOT_STATE);
-    // Only the leader knows the servers' health. After an error, the previous response would be
-    // misleading, so do not show it.
+    // Only the leader knows the details. After an error, the previous response would be misleading.
+    if (hasNoLeader()) {
+        return html`
+            <${Table} name="Servers" columns=${LEADERLESS_COLUMNS} rowKey=${row => row.Name}
+                rows=${serverStates().filter(server => matches(search, server.Name))}/>`;
+    }
     if (!result.data || result.error) {
         return html`<${Pending} result=${result}/>`;
     }
-    const {Healthy, FailureTolerance} = result.data;
+    const {FailureTolerance} = healthSummary()?.Totals ?? result.data;
     const servers = Object.values(result.data.Servers);
     const lastIndex = Math.max(...servers.map(server => server.LastIndex));
     const rows = servers
@@ -56,7 +61,7 @@ function Servers({search}) {
         .sort((one, other) => one.Name.localeCompare(other.Name));
     return html`
         <p class="subtitle">
-            ${Healthy ? 'All servers are healthy. ' : 'Some servers are unhealthy. '}
+            ${`${serversHealth().detail}. `}
             ${FailureTolerance > 0
                 ? `The cluster can tolerate the failure of ${plural(FailureTolerance, 'server')}.`
                 : 'The cluster loses quorum if a healthy server fails.'}
@@ -83,8 +88,19 @@ function lastContact(server) {
     return hasResponded(server) ? `${server.LastContact} ago` : UNKNOWN;
 }
 
+/** A server that only Autopilot considers unhealthy is a nonvoter or has just fallen behind. */
+function serverStatus({Name, Healthy = true}) {
+    return serverState(Name)?.Problem ? 'critical' : confirmed(Healthy ? 'passing' : 'unknown');
+}
+
+const LEADERLESS_COLUMNS = [
+    statusColumn(serverStatus),
+    nameColumn('Server'),
+    {label: 'Problem', class: 'wide-cell', width: '4fr', cell: row => sanitize(row.Problem)},
+];
+
 const SERVER_COLUMNS = [
-    statusColumn(server => server.Healthy ? 'passing' : 'critical'),
+    statusColumn(serverStatus),
     nameColumn('Server'),
     {label: 'Role', sortKey: server => server.Status, cell: server => capitalize(server.Status)},
     {

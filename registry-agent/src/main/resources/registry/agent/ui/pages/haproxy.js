@@ -7,7 +7,7 @@ import {html} from '../lib/html.js';
 import {kvTransaction} from '../lib/kv.js';
 import {matches} from '../lib/search.js';
 import {query} from '../lib/store.js';
-import {problemsOf} from '../lib/summary.js';
+import {problemsOf, serviceState} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {DocsLink} from '../components/docs.js';
 import {Empty, ListResult, Notice, PageHeader, Section} from '../components/page.js';
@@ -80,9 +80,12 @@ function RunningReport({report, search}) {
             </p>`}`;
 }
 
-/** Lists how a backend differs from the catalog, and which of its servers fail requests. */
-function backendDetails({stale, failingServers, differences, omittedDifferences}) {
+/** Lists the service's problem, the failing servers, and the differences from the catalog. */
+function backendDetails(backend) {
+    const {service, datacenter, stale, failingServers, differences, omittedDifferences} = backend;
+    const state = !datacenter && serviceState(service);
     const lines = [
+        state && `${state.Title}: ${state.Detail}`,
         stale && 'The catalog has no healthy instance, so HAProxy keeps the last known instances',
         ...failingServers.map(server => `${server}: Requests fail`),
         ...differences.map(({server, state, reason}) =>

@@ -1,9 +1,9 @@
 // One service instance: its checks, properties and history.
 import {formatAddress} from '../lib/format.js';
-import {isRegistrationChange} from '../lib/history.js';
+import {isRegistrationChange, limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
-import {combinedStatus} from '../lib/status.js';
 import {query} from '../lib/store.js';
+import {instanceStatus} from '../lib/summary.js';
 import {RecentChanges} from '../components/change-list.js';
 import {CheckList, MaintenanceAction} from '../components/checks.js';
 import {NotFound, PageHeader, Properties} from '../components/page.js';
@@ -33,7 +33,7 @@ function Instance({params: [service, node, id], search}) {
         html`<${ServiceLink} name=${service}/>`,
     ];
     return html`
-        <${PageHeader} title=${id} status=${instance && combinedStatus(checks)}
+        <${PageHeader} title=${id} status=${instance && instanceStatus(service, node, checks)}
             breadcrumbs=${breadcrumbs} subtitle=${html`Instance on <${NodeLink} name=${node}/>`}>
             ${instance && html`
                 <${MaintenanceAction} node=${node} instanceId=${id} checks=${checks}/>`}
@@ -41,7 +41,7 @@ function Instance({params: [service, node, id], search}) {
         ${instance
             ? html`<${InstanceProperties} instance=${instance} node=${result.data}/>`
             : html`<${NotFound} result=${result} item="instance"/>`}
-        <${CheckList} checks=${checks}/>
+        <${CheckList} checks=${limitPassingDurations(checks, history.data)}/>
         ${history.data && html`<${Timeline} history=${history.data} lanes=${lanes}/>`}
         <${RecentChanges} title="Recent changes on this node" result=${history} search=${search}
             isDimmed=${change => !affectsInstance(change)}/>`;

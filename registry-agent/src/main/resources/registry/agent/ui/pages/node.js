@@ -1,10 +1,11 @@
 // One node: its checks, service instances and history.
 import {request, url} from '../lib/api.js';
 import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
+import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
-import {combinedStatus, mostUrgent, SERF_HEALTH} from '../lib/status.js';
+import {SERF_HEALTH} from '../lib/status.js';
 import {query} from '../lib/store.js';
-import {problemsOf, worstStatus} from '../lib/summary.js';
+import {nodeStatus, problemsOf, serverState} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {RecentChanges} from '../components/change-list.js';
 import {CheckList, LOCAL_AGENT, MaintenanceAction} from '../components/checks.js';
@@ -17,7 +18,8 @@ import {checkLane, HISTORY_LIMIT, instanceLanes, Timeline} from '../components/t
 /** Returns the API path for reading a node together with its services and checks. */
 export const nodePath = name => url`/v1/internal/ui/node/${name}`;
 
-export const nodeHistoryPath = name => url`/v1/health/history?node=${name}&limit=${HISTORY_LIMIT}`;
+export const nodeHistoryPath = name =>
+    url`/v1/health/history?node=${name}&elections&limit=${HISTORY_LIMIT}`;
 
 export const nodePage = {
     title: ({params: [name]}) => name,
@@ -31,9 +33,11 @@ function Node({params: [name], search}) {
     const node = result.data;
     const checks = node?.Checks.filter(check => !check.ServiceID);
     const problems = problemsOf('node', name);
-    const status = mostUrgent([combinedStatus(checks ?? []), worstStatus(problems)]);
+    const status = nodeStatus(name, checks ?? []);
+    const serverProblem = serverState(name)?.Problem;
     return html`
         <${PageHeader} title=${name} status=${(node || problems.length > 0) && status}
+            subtitle=${serverProblem && html`<${Name} text=${serverProblem}/>`}
             breadcrumbs=${[html`<a href="#/nodes">Nodes</a>`]}>
             ${node && html`
                 <${MaintenanceAction} node=${name} checks=${checks}/>
@@ -49,10 +53,11 @@ function Node({params: [name], search}) {
 
 function NodeDetails({result, checks, history, search}) {
     const node = result.data;
+    const allChecks = limitPassingDurations(node.Checks, history);
     const entries = node.Services.map(Service => ({
         Node: node,
         Service,
-        Checks: node.Checks.filter(check => !check.ServiceID || check.ServiceID === Service.ID),
+        Checks: allChecks.filter(check => !check.ServiceID || check.ServiceID === Service.ID),
     }));
     const lanes = history && [
         checkLane('Node checks', history.filter(change => !change.ServiceID), checks),
@@ -62,7 +67,7 @@ function NodeDetails({result, checks, history, search}) {
         [['Address', node.Address], ['ID', node.ID], ...Object.entries(node.Meta ?? {})];
     return html`
         <${Properties} entries=${properties}/>
-        <${CheckList} checks=${checks}/>
+        <${CheckList} checks=${limitPassingDurations(checks, history)}/>
         <${Section} title="Service instances">
             <${ListResult} result=${{...result, data: entries}} items="instances" resource="service"
                 empty="This node has no service instances.">

@@ -3,9 +3,9 @@ import {url} from '../lib/api.js';
 import {firstLine, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {matches, metaTerms} from '../lib/search.js';
-import {checkOutput, combinedStatus, mostUrgent} from '../lib/status.js';
-import {query} from '../lib/store.js';
-import {nodeProblems, worstStatus} from '../lib/summary.js';
+import {checkOutput} from '../lib/status.js';
+import {hasNoLeader, query} from '../lib/store.js';
+import {confirmed, nodeStatus, problemsAbout, serverState, serverStates} from '../lib/summary.js';
 import {ListResult, PageHeader} from '../components/page.js';
 import {StatusFilter} from '../components/status.js';
 import {statusColumn, Table} from '../components/table.js';
@@ -36,27 +36,49 @@ export const nodesPage = {
  * page must watch {@link FAILING_NODE_CHECKS}.
  */
 export function unhealthyNodes() {
-    const problemsByNode = Map.groupBy(nodeProblems(), problem => problem.Name);
+    const problemsByNode = Map.groupBy(problemsAbout('node'), problem => problem.Name);
     const checksByNode = Map.groupBy(query(FAILING_NODE_CHECKS).data ?? [], check => check.Node);
-    return new Map([...problemsByNode.keys(), ...checksByNode.keys()].map(name => {
+    const servers = serverStates().filter(server => server.Problem).map(server => server.Name);
+    return new Map([...problemsByNode.keys(), ...checksByNode.keys(), ...servers].map(name => {
         const problems = problemsByNode.get(name) ?? [];
         const checks = checksByNode.get(name) ?? [];
-        const status = mostUrgent([worstStatus(problems), combinedStatus(checks)]);
-        return [name, {status, problems, checks}];
+        return [name, {status: nodeStatus(name, checks), problems, checks}];
     }));
+}
+
+/** Returns whether a metadata entry is one of those that every agent adds to its node. */
+const isAgentMetadata = entry => entry.startsWith('consul-');
+
+function roleOf({Node, Meta}) {
+    const server = serverState(Node);
+    if (server) {
+        return server.Leader && !hasNoLeader() ? 'Server (leader)' : 'Server';
+    }
+    return Object.keys(Meta ?? {}).some(isAgentMetadata) ? 'Client' : 'External';
 }
 
 /** Returns the rows for {@link NodeTable}. The page must watch the paths of {@link nodesPage}. */
 export function matchingNodes(search) {
     const unhealthy = unhealthyNodes();
     return (query(NODES).data ?? []).map(node => ({
-        ...node, status: 'passing', problems: [], checks: [], ...unhealthy.get(node.Node),
-    })).filter(({Node, Address, Meta, status}) =>
-        matches(search, `node:${Node}`, Address, `is:${status}`, metaTerms(Meta)));
+        ...node, role: roleOf(node), status: confirmed('passing'), problems: [], checks: [],
+        ...unhealthy.get(node.Node),
+    })).filter(({Node, Address, Meta, role, status}) =>
+        matches(search, `node:${Node}`, Address, role, `is:${status}`, metaTerms(Meta)));
 }
 
 const describeFailure = (text, since) =>
     html`<div>${firstLine(text)} <small><${Age} time=${since}/></small></div>`;
+
+function describeFailures({Node, problems, checks}) {
+    if (problems.length > 0) {
+        return problems.map(problem => describeFailure(problem.Title, problem.Since));
+    }
+    const serverProblem = serverState(Node)?.Problem;
+    return serverProblem
+        ? describeFailure(serverProblem, checks[0]?.Since)
+        : checks.map(check => describeFailure(checkOutput(check) || check.Name, check.Since));
+}
 
 const COLUMNS = [
     statusColumn(row => row.status),
@@ -67,6 +89,7 @@ const COLUMNS = [
         sortKey: row => row.Node,
         cell: row => html`<${NodeLink} name=${row.Node} primary/>`,
     },
+    {label: 'Role', width: '2fr', sortKey: row => row.role, cell: row => row.role},
     {
         label: 'Address',
         class: 'code',
@@ -74,15 +97,13 @@ const COLUMNS = [
         sortKey: row => row.Address,
         cell: row => sanitize(row.Address),
     },
-    {label: 'Metadata', width: '3fr', cell: row => html`<${Tags} tags=${metaTerms(row.Meta)}/>`},
     {
-        label: 'Problem',
-        class: 'wide-cell',
-        width: '5fr',
-        cell: ({problems, checks}) => problems.length > 0
-            ? problems.map(problem => describeFailure(problem.Title, problem.Since))
-            : checks.map(check => describeFailure(checkOutput(check) || check.Name, check.Since)),
+        label: 'Metadata',
+        width: '3fr',
+        cell: row => html`
+            <${Tags} tags=${metaTerms(row.Meta).filter(entry => !isAgentMetadata(entry))}/>`,
     },
+    {label: 'Problem', class: 'wide-cell', width: '5fr', cell: describeFailures},
 ];
 
 export const NodeTable = ({rows}) =>

@@ -1,12 +1,17 @@
 // The start page: cluster health, totals, current problems and recent changes.
 import {url} from '../lib/api.js';
 import {config} from '../lib/config.js';
-import {firstLine, formatNumber, plural, sanitize} from '../lib/format.js';
+import {
+    firstLine, formatDuration, formatNumber, nameList, plural, sanitize,
+} from '../lib/format.js';
+import {HAPROXY_REPORTS, haproxyReports, reportStatus} from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {mostUrgent, problemStatus} from '../lib/status.js';
 import {healthSummary, query} from '../lib/store.js';
-import {serviceStates} from '../lib/summary.js';
+import {
+    confirmed, problemsAbout, serversHealth, serverStates, serviceStates,
+} from '../lib/summary.js';
 import {RecentChanges} from '../components/change-list.js';
 import {Copyable} from '../components/copy.js';
 import {DocsLink} from '../components/docs.js';
@@ -23,7 +28,7 @@ const leaderPath = datacenter => url`/v1/status/leader?dc=${datacenter}`;
 
 export const overviewPage = {
     title: () => 'Overview',
-    watches: () => [HISTORY, FAILING_NODE_CHECKS],
+    watches: () => [HISTORY, FAILING_NODE_CHECKS, HAPROXY_REPORTS],
     polls: () => otherDatacenters().map(leaderPath),
     View: Overview,
 };
@@ -83,9 +88,9 @@ const NODE_WORDS = {critical: 'failing', warning: 'failing', maintenance: 'in ma
 function Totals({summary}) {
     const {Instances, PassingInstances, Nodes, Servers, HealthyServers} = summary.Totals;
     // The totals count only the services and nodes that the token can read.
-    const allClear = summary.Complete
+    const allClear = summary.Complete && summary.Leader
         ? {status: 'passing', detail: 'All healthy'}
-        : {status: 'unknown', detail: 'Visible to you'};
+        : {status: 'unknown', detail: summary.Leader ? 'Visible to you' : 'Health unknown'};
     const describe = (statuses, words) => {
         const counts = [...Map.groupBy(statuses, status => words[status])]
             .map(([word, group]) => `${group.length} ${word}`);
@@ -102,9 +107,12 @@ function Totals({summary}) {
     const instances = PassingInstances < Instances
         ? shortfall(Instances - PassingInstances, 'not passing')
         : allClear;
-    const servers = HealthyServers < Servers
-        ? shortfall(Servers - HealthyServers, 'unhealthy')
-        : {status: 'passing', detail: 'All healthy'};
+    const servers = {
+        status: serversHealth().status,
+        detail: HealthyServers < Servers
+            ? `${Servers - HealthyServers} unavailable`
+            : 'All available',
+    };
     return html`
         <div class="totals">
             <${Total} label="Services" href="#/services" value=${summary.Services}
@@ -114,8 +122,35 @@ function Totals({summary}) {
                 ...${describe(nodeStatuses, NODE_WORDS)}/>
             <${Total} label="Servers" href="#/cluster" value=${Servers} ...${servers}
                 current=${!summary.Leader}/>
+            <${LoadBalancers} summary=${summary}/>
+            <${LastBackup}/>
             <${FailureTolerance} summary=${summary}/>
         </div>`;
+}
+
+function LoadBalancers({summary}) {
+    const reports = haproxyReports().filter(report => report.running);
+    const statuses = [...reports.map(reportStatus), ...problemsAbout('haproxy').map(problemStatus)];
+    const none = summary.Complete ? 'None reporting' : 'Visible to you';
+    return html`
+        <${Total} label="Load balancers" href="#/haproxy" value=${summary.Totals.LoadBalancers}
+            status=${statuses.length > 0 ? mostUrgent(statuses) : 'unknown'}
+            detail=${nameList(reports.map(report => report.node), 2) || none}/>`;
+}
+
+function LastBackup() {
+    const timeOf = server => Date.parse(server.LastSnapshot);
+    const [latest] =
+        serverStates().filter(timeOf).sort((one, other) => timeOf(other) - timeOf(one));
+    const failing = serverStates().find(server => server.SnapshotsFailing);
+    let state = {status: 'unknown', detail: 'None reported'};
+    if (failing) {
+        state = {status: 'warning', detail: `Failing on ${sanitize(failing.Name)}`};
+    } else if (latest) {
+        state = {status: confirmed('passing'), detail: `Saved by ${sanitize(latest.Name)}`};
+    }
+    const age = latest && html`${formatDuration(Date.now() - timeOf(latest))} <small>ago</small>`;
+    return html`<${Total} label="Last backup" href="#/cluster" text=${age ?? '–'} ...${state}/>`;
 }
 
 function FailureTolerance({summary: {Leader, Totals: {FailureTolerance: tolerance}}}) {
@@ -130,9 +165,9 @@ function FailureTolerance({summary: {Leader, Totals: {FailureTolerance: toleranc
             ...${state}/>`;
 }
 
-const Total = ({label, href, value, status, detail, current}) => html`
+const Total = ({label, href, value, text, status, detail, current}) => html`
     <a class="total card ${current ? 'current' : ''}" href=${href}>
         <span class="total-label">${label}</span>
-        <span class="total-value">${formatNumber(value)}</span>
+        <span class="total-value">${text ?? formatNumber(value)}</span>
         <span class="total-detail"><${Status} status=${status}/>${detail}</span>
     </a>`;

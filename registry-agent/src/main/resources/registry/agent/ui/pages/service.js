@@ -1,12 +1,13 @@
 // One service: its instances, traffic and history.
 import {absoluteUrl, url} from '../lib/api.js';
 import {config, remoteDatacenter} from '../lib/config.js';
-import {curlCommand, plural, shellArgument, shellQuote} from '../lib/format.js';
+import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
 import {HAPROXY_REPORTS} from '../lib/haproxy-reports.js';
+import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
-import {combinedStatus, problemStatus} from '../lib/status.js';
+import {SERVERS_SERVICE} from '../lib/status.js';
 import {query} from '../lib/store.js';
-import {problemsAffecting, serviceState} from '../lib/summary.js';
+import {problemsAffecting, serviceHealth, serviceState} from '../lib/summary.js';
 import {RecentChanges} from '../components/change-list.js';
 import {Copyable} from '../components/copy.js';
 import {InstanceTable} from '../components/instance-table.js';
@@ -29,11 +30,10 @@ export const servicePage = {
 function Service({params: [name], search}) {
     const instances = query(instancesPath(name));
     const history = query(historyPath(name));
-    const entries = instances.data ?? [];
-    const state = serviceState(name);
-    const status = (state || entries.length > 0) && problemStatus(state);
-    const passing = entries.filter(entry => combinedStatus(entry.Checks) === 'passing').length;
-    const detail = state?.Detail ?? `${passing} of ${plural(entries.length, 'instance')} passing`;
+    const entries = (instances.data ?? [])
+        .map(entry => ({...entry, Checks: limitPassingDurations(entry.Checks, history.data)}));
+    const exists = serviceState(name) || entries.length > 0;
+    const {status, detail} = exists ? serviceHealth(name, entries.length) : {};
     return html`
         <${PageHeader} title=${name} breadcrumbs=${[html`<a href="#/services">Services</a>`]}
             status=${status} subtitle=${status && html`<${Name} text=${detail}/>`}>
@@ -47,7 +47,8 @@ function Service({params: [name], search}) {
             <//>
         <//>
         <${Traffic} service=${name} entries=${entries}/>
-        ${history.data && html`<${ServiceTimeline} history=${history.data} entries=${entries}/>`}
+        ${history.data && html`
+            <${ServiceTimeline} name=${name} history=${history.data} entries=${entries}/>`}
         <${RecentChanges} result=${history} search=${search}/>
         <${Section} title="Command line">
             <div class="commands">
@@ -56,9 +57,11 @@ function Service({params: [name], search}) {
         <//>`;
 }
 
-function ServiceTimeline({history, entries}) {
+function ServiceTimeline({name, history, entries}) {
     const lanes = instanceLanes(entries, history, (id, node) => `${id} on ${node}`);
-    return html`<${Timeline} history=${history} lanes=${[serviceLane(history, lanes), ...lanes]}/>`;
+    // The servers record no states for their own service.
+    const main = name === SERVERS_SERVICE ? [] : [serviceLane(history, lanes)];
+    return html`<${Timeline} history=${history} lanes=${[...main, ...lanes]}/>`;
 }
 
 const dashboardUrl = service => config.dashboard

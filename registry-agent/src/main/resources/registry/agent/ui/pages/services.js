@@ -1,10 +1,9 @@
 // The list of services.
-import {formatNumber, plural} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {matches, tagTerms} from '../lib/search.js';
-import {problemStatus, SERVERS_SERVICE} from '../lib/status.js';
+import {SERVERS_SERVICE} from '../lib/status.js';
 import {query} from '../lib/store.js';
-import {serviceKey, serviceState, serviceStates} from '../lib/summary.js';
+import {serviceHealth, serviceKey, serviceState, serviceStates} from '../lib/summary.js';
 import {ListResult, PageHeader} from '../components/page.js';
 import {StatusFilter} from '../components/status.js';
 import {statusColumn, Table} from '../components/table.js';
@@ -40,7 +39,7 @@ function allServices() {
 export function matchingServices(search) {
     return (allServices().data ?? []).map(service => {
         const state = serviceState(service.Name);
-        return {...service, state, status: problemStatus(state)};
+        return {...service, state, ...serviceHealth(service.Name, service.InstanceCount)};
     }).filter(({Name, Tags, Nodes, status}) =>
         matches(search, Name, `is:${status}`, tagTerms(Tags), Nodes.map(node => `node:${node}`)));
 }
@@ -60,9 +59,9 @@ const COLUMNS = [
         label: 'Health',
         width: '4fr',
         sortKey: row => row.state?.Healthy ?? row.InstanceCount,
-        cell: ({state, status, InstanceCount}) => state
-            ? html`<span class="colored ${status}"><${Name} text=${state.Detail}/></span>`
-            : `${formatNumber(InstanceCount)} of ${plural(InstanceCount, 'instance')} passing`,
+        cell: ({status, detail}) => status === 'passing'
+            ? detail
+            : html`<span class="colored ${status}"><${Name} text=${detail}/></span>`,
     },
     {
         label: 'Nodes',

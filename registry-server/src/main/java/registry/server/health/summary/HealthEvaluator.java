@@ -98,6 +98,10 @@ final class HealthEvaluator {
         }
     }
 
+    Servers servers() {
+        return servers;
+    }
+
     HistoryIndex history() {
         return history;
     }

@@ -123,7 +123,8 @@ final class HealthSummarizer {
         summary.problems()
                 .replaceAll(
                         each -> each.since() == null ? each.withSince(times.get(key(each))) : each);
-        return summary;
+        return summary.withServerStates(
+                ServerStates.of(consensus.peers(), evaluator.servers(), all, caller));
     }
 
     private static String key(Problem problem) {

@@ -7,6 +7,7 @@ import registry.server.acl.AclReplicator;
 import registry.server.autopilot.AutopilotFeature;
 import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
+import registry.server.feature.LeaderTask;
 import registry.server.feature.ServerContext;
 
 /** The feature that provides the health summary of the cluster. */
@@ -21,12 +22,19 @@ public final class HealthSummaryFeature implements Feature {
     }
 
     @Override
+    public List<LeaderTask> leaderTasks(ServerContext server) {
+        return List.of(new LeaderTask("leader-contact", leaderlessPeriods(server)::runAsLeader));
+    }
+
+    @Override
     public void start(ServerContext server) {
+        leaderlessPeriods(server).start();
         parts(server).monitor().start();
     }
 
     @Override
     public void stop(ServerContext server) {
+        leaderlessPeriods(server).close();
         parts(server).monitor().close();
     }
 
@@ -67,5 +75,10 @@ public final class HealthSummaryFeature implements Feature {
     private static List<Problem> otherProblems(ServerContext server) {
         AclReplicator replicator = AclFeature.replicator(server);
         return replicator == null ? List.of() : replicator.findings();
+    }
+
+    private static LeaderlessPeriods leaderlessPeriods(ServerContext server) {
+        return server.components()
+                .get(LeaderlessPeriods.class, () -> new LeaderlessPeriods(server));
     }
 }

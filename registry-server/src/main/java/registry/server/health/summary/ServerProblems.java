@@ -156,14 +156,9 @@ final class ServerProblems {
         namesByReason(servers)
                 .forEach((reason, names) -> {
                     String subject = names.size() == 1 ? "Server %s is " : "Servers %s are ";
-                    String condition =
-                            switch (reason) {
-                                case UNREACHABLE -> "unreachable";
-                                case DATA_LOST -> "running with missing Raft data";
-                                case DISCONNECTED -> "not accepting connections from the leader";
-                                case UNHEALTHY -> "running but unhealthy";
-                            };
-                    sentences.add(subject.formatted(HealthMessages.joinNames(names)) + condition);
+
+                    sentences.add(
+                            subject.formatted(HealthMessages.joinNames(names)) + condition(reason));
                 });
         return String.join(". ", sentences);
     }
@@ -197,5 +192,14 @@ final class ServerProblems {
                 .forEach((name, server) ->
                         names.computeIfAbsent(server.reason(), _ -> new ArrayList<>()).add(name));
         return names;
+    }
+
+    static String condition(Absence reason) {
+        return switch (reason) {
+            case UNREACHABLE -> "unreachable";
+            case DATA_LOST -> "running with missing Raft data";
+            case DISCONNECTED -> "not accepting connections from the leader";
+            case UNHEALTHY -> "running but unhealthy";
+        };
     }
 }
