@@ -123,6 +123,8 @@ bench: build ## benchmark registry beside Consul
 	@dev/bench-load.py
 	@echo
 	@dev/bench-ui.py
+	@echo
+	@dev/bench-site.py
 
 bench-haproxy: build ## benchmark HAProxy and registry-haproxy under faults
 	@dev/bench-haproxy.sh

@@ -2,12 +2,15 @@
 """Benchmarks target/registry and Consul in alternating rounds, using newly started processes, and prints the medians.
 
 Environment:
-  BENCH_ROUNDS   the number of rounds (default: 5)
-  BASELINE       the directory of another registry distribution to compare with
-  CONSUL         the Consul binary (default: see dev/consul.sh)
+  BENCH_ROUNDS       the number of rounds (default: 5)
+  BENCH_PARTS        a comma-separated selection of: startup, failover (default: both)
+  BENCH_PROGRAMS     a comma-separated selection of: registry, baseline, consul (default: all that are available)
+  REGISTRY           the registry launcher (default: target/registry/bin/registry)
+  BASELINE           the directory of another registry distribution to compare with
+  CONSUL             the Consul binary (default: see dev/consul.sh)
 """
 import os
-import shutil
+import random
 import statistics
 import subprocess
 import sys
@@ -15,7 +18,9 @@ import tempfile
 import time
 import urllib.request
 
-HOME = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.dont_write_bytecode = True
+from bench_cluster import HOME, Cluster, cpu_seconds, find_programs, select, wait_for
+
 sys.path.insert(0, HOME + '/it-tests/src/test/resources/conformance')
 import random_calls
 
@@ -25,11 +30,7 @@ IDLE_SECONDS = 10
 
 def cpu(side):
     """Returns the CPU seconds that the processes of one program have used."""
-    ticks = 0
-    for process in side.processes:
-        with open('/proc/%d/stat' % process.pid) as file:
-            ticks += sum(map(int, file.read().rpartition(')')[2].split()[11:13]))
-    return ticks / os.sysconf('SC_CLK_TCK')
+    return sum(map(cpu_seconds, side.processes))
 
 
 def resident(process):
@@ -85,22 +86,38 @@ def measure(program, network, directory):
         side.close()
 
 
-def main():
-    programs = {'registry': HOME + '/target/registry/bin/registry'}
-    if os.environ.get('BASELINE'):
-        programs['baseline'] = os.environ['BASELINE'] + '/bin/registry'
-    consul = subprocess.run([HOME + '/dev/consul.sh'], stdout=subprocess.PIPE, text=True).stdout.strip()
-    if consul:
-        programs['Consul'] = consul
+def measure_startup(program):
     guard, networks = random_calls.networks()
-    rows = {}
-    for _ in range(ROUNDS):
-        for name, program in programs.items():
-            directory = tempfile.mkdtemp(prefix='bench')
-            for row, figure in measure(program, networks[0], directory):
-                rows.setdefault(row, {}).setdefault(name, []).append(figure)
-            shutil.rmtree(directory)
-    guard.close()
+    with guard, tempfile.TemporaryDirectory(prefix='bench') as directory:
+        yield from measure(program, networks[0], directory)
+
+
+def measure_failover(program):
+    """Kills the leader of three servers, and yields the time until a write through another server succeeds."""
+    with Cluster(program, servers=3) as cluster:
+        leader, follower = cluster.leader_and_follower()
+        with follower.connect() as client:
+            for number in range(100):
+                client.put('/v1/kv/bench', str(number))
+            # Kill the leader at a random phase of the heartbeat and election timers.
+            time.sleep(random.uniform(1, 3))
+            old_leader = client.get('/v1/status/leader')
+            begin = time.monotonic()
+            leader.kill()
+            # A write that is sent before the election would also measure the agent's retry backoff.
+            wait_for('a new leader', lambda: client.get('/v1/status/leader') not in ('', old_leader), 0.01)
+            wait_for('a write', lambda: client.put('/v1/kv/bench', 'after'), 0.01)
+            yield 'failover, s', time.monotonic() - begin
+
+
+def main():
+    parts = {'startup': measure_startup, 'failover': measure_failover}
+    programs, rows = find_programs(), {}
+    for part in select('BENCH_PARTS', parts):
+        for _ in range(ROUNDS):
+            for name, program in programs.items():
+                for row, figure in parts[part](program):
+                    rows.setdefault(row, {}).setdefault(name, []).append(figure)
     print('| | %s |\n|---|%s' % (' | '.join(programs), '---:|' * len(programs)))
     for row, figures in rows.items():
         print('| %s | %s |' % (row, ' | '.join('%.3g' % statistics.median(each) for each in figures.values())))

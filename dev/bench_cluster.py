@@ -1,0 +1,284 @@
+"""Starts and measures clusters of Consul or registry agents for the benchmarks."""
+import base64
+import contextlib
+import functools
+import http.client
+import json
+import os
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+
+HOME = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+HTTP_PORT, DNS_PORT = 28500, 28600
+TOKEN = '6b1f4c1e-7a0d-4f5e-9c55-0d8f3a2b7e11'
+TIMEOUT_SECONDS = 300
+# A command prefix that kills the process when the thread that started it exits.
+EXIT_WITH_PARENT = ['setpriv', '--pdeathsig', 'KILL']
+
+
+class BenchmarkError(Exception):
+    """A failed request, a wrong result or a timeout."""
+
+
+class RequestError(BenchmarkError):
+    """A request that received an error status or no response."""
+
+
+def select(variable, choices):
+    """Returns the choices that a comma-separated environment variable lists, or all choices if it is not set."""
+    names = os.environ[variable].split(',') if os.environ.get(variable) else list(choices)
+    for name in names:
+        if name not in choices:
+            sys.exit(f'{variable}: unknown value "{name}", expected one of: {", ".join(choices)}')
+    return names
+
+
+def find_programs():
+    """Returns the executables to compare, by name. Skips an unavailable program unless BENCH_PROGRAMS lists it."""
+    finders = {
+        'registry': lambda: os.environ.get('REGISTRY', f'{HOME}/target/registry/bin/registry'),
+        'baseline': lambda: os.environ.get('BASELINE') and os.environ['BASELINE'] + '/bin/registry',
+        'consul': lambda: subprocess.run([f'{HOME}/dev/consul.sh'], stdout=subprocess.PIPE, text=True).stdout.strip(),
+    }
+    programs = {}
+    for name in select('BENCH_PROGRAMS', finders):
+        if program := finders[name]():
+            programs['Consul' if name == 'consul' else name] = program
+        elif os.environ.get('BENCH_PROGRAMS'):
+            sys.exit(f'BENCH_PROGRAMS: {name} is not available. Set {name.upper()} to its path.')
+    return programs
+
+
+def wait_for(description, condition, interval=0.2):
+    """Polls until the condition returns a true value, and returns that value. Retries after a RequestError."""
+    deadline, cause = time.monotonic() + TIMEOUT_SECONDS, ''
+    while time.monotonic() < deadline:
+        try:
+            if result := condition():
+                return result
+        except RequestError as error:
+            cause = f'; last error: {error}'
+        time.sleep(interval)
+    raise BenchmarkError(f'timed out waiting for {description}{cause}')
+
+
+def cpu_seconds(process):
+    with open(f'/proc/{process.pid}/stat') as file:
+        return sum(map(int, file.read().rpartition(')')[2].split()[11:13])) / os.sysconf('SC_CLK_TCK')
+
+
+@functools.cache
+def tls_context(ca_file):
+    return ssl.create_default_context(cafile=ca_file)
+
+
+class Client:
+    """One persistent connection, which uses HTTPS if ca_file is set. Not thread-safe.
+
+    A failed request raises RequestError. Its message is also appended to the list failures, if there is one.
+    """
+
+    def __init__(self, address, ca_file=None, token=TOKEN, failures=None):
+        if ca_file:
+            self.connection = http.client.HTTPSConnection(address, HTTP_PORT, context=tls_context(ca_file))
+        else:
+            self.connection = http.client.HTTPConnection(address, HTTP_PORT)
+        self.connection.timeout = TIMEOUT_SECONDS
+        self.headers = {'Host': 'localhost', 'Authorization': f'Bearer {token}'}
+        self.failures = failures
+        self.request = self.index = None
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.connection.close()
+
+    def fail(self, reason):
+        self.connection.close()
+        message = f'{reason} ({self.request})'
+        if self.failures is not None:
+            self.failures.append(message)
+        raise RequestError(message)
+
+    def send(self, method, path, body=None, headers=None):
+        """Sends a request. A body that is a dictionary or a list is encoded as JSON."""
+        self.request = f'{method} {path}'
+        if isinstance(body, (dict, list)):
+            body = json.dumps(body)
+        try:
+            self.connection.request(method, path, body, self.headers | (headers or {}))
+        except OSError as error:
+            self.fail(repr(error))
+
+    def receive(self, read=http.client.HTTPResponse.read):
+        """Returns the body of the response, and stores its X-Consul-Index header in index."""
+        try:
+            response = self.connection.getresponse()
+            body = read(response)
+        except (OSError, http.client.HTTPException) as error:
+            self.fail(repr(error))
+        if response.status not in (200, 204):
+            self.fail(f'status {response.status}: {body[:200].decode(errors="replace").strip()}')
+        self.index = response.headers['X-Consul-Index']
+        return body
+
+    def call(self, method, path, body=None):
+        self.send(method, path, body)
+        return self.receive()
+
+    def get(self, path):
+        return json.loads(self.call('GET', path))
+
+    def put(self, path, body=None):
+        return json.loads(self.call('PUT', path, body) or 'null')
+
+
+class Agent:
+    """An agent process, which inherits the environment. Its CPU time and peak RSS include the runs before a restart."""
+
+    def __init__(self, program, config):
+        self.program = program
+        self.name, self.address, self.data_dir = config['node_name'], config['bind_addr'], config['data_dir']
+        self.ca_file = config.get('ca_file')
+        self.earlier_cpu_seconds = self.earlier_peak_rss_mb = 0
+        with open(f'{self.data_dir}.json', 'w') as file:
+            json.dump(config, file)
+        self.start()
+
+    def start(self):
+        with open(f'{self.data_dir}.log', 'a') as log:
+            command = [*EXIT_WITH_PARENT, self.program, 'agent', '-config-file', f'{self.data_dir}.json']
+            self.process = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def stop(self):
+        self.earlier_cpu_seconds, self.earlier_peak_rss_mb = self.cpu_seconds(), self.peak_rss_mb()
+        self.process.terminate()
+        wait_for(f'{self.name} to stop', lambda: not self.is_running())
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def is_running(self):
+        return self.process.poll() is None
+
+    def connect(self, token=TOKEN, failures=None):
+        if not self.is_running():
+            raise BenchmarkError(f'{self.name} exited with status {self.process.returncode}')
+        return Client(self.address, self.ca_file, token, failures)
+
+    def get(self, path):
+        with self.connect() as client:
+            return client.get(path)
+
+    def put(self, path, body=None):
+        with self.connect() as client:
+            return client.put(path, body)
+
+    def cpu_seconds(self):
+        return self.earlier_cpu_seconds + (cpu_seconds(self.process) if self.is_running() else 0)
+
+    def peak_rss_mb(self):
+        if not self.is_running():
+            return self.earlier_peak_rss_mb
+        with open(f'/proc/{self.process.pid}/status') as file:
+            match = re.search(r'VmHWM:\s+(\d+)', file.read())
+        return max(self.earlier_peak_rss_mb, int(match[1]) * 1024 / 1e6 if match else 0)
+
+
+class Cluster:
+    """A cluster on its own loopback network. Entering the context waits until the cluster is ready.
+
+    secure enables ACLs and gossip encryption. tls enables mutual TLS between agents, and replaces HTTP with HTTPS.
+    Leaving the context kills the agents. Their logs are kept after an exception, or if keep_logs is set.
+    """
+
+    def __init__(self, program, servers, clients=0, secure=False, tls=False):
+        self.directory = tempfile.mkdtemp(prefix='bench')
+        self.reservation, self.network = reserve_network()
+        self.keep_logs = False
+        addresses = [f'{self.network}.{i + 1}' for i in range(servers + clients)]
+        common = {
+            'ports': {'http': HTTP_PORT, 'dns': DNS_PORT, 'server': 28300, 'serf_lan': 28301, 'serf_wan': 28302},
+            'retry_join': addresses[:servers],
+            'retry_interval': '1s',
+            'disable_update_check': True,
+            'performance': {'raft_multiplier': 1},
+            'limits': {'http_max_conns_per_client': 10_000},
+        }
+        if secure:
+            common['encrypt'] = base64.b64encode(bytes(range(32))).decode()
+            tokens = {'master': TOKEN, 'agent': TOKEN, 'default': TOKEN}
+            common['acl'] = {'enabled': True, 'default_policy': 'deny', 'tokens': tokens}
+        if tls:
+            common['ports'].update(http=-1, https=HTTP_PORT)
+            common['ca_file'], _ = self.create_certificate('ca', 'basicConstraints=critical,CA:true', 'keyUsage=keyCertSign')
+            common.update(verify_incoming_rpc=True, verify_outgoing=True, verify_server_hostname=True)
+
+        self.agents = []
+        for i, address in enumerate(addresses):
+            role = 'server' if i < servers else 'client'
+            name = f'{role}{i + 1}'
+            config = dict(common, node_name=name, data_dir=f'{self.directory}/{name}', bind_addr=address, client_addr=address)
+            if i < servers:
+                config.update(server=True, bootstrap_expect=servers)
+            if tls:
+                config['cert_file'], config['key_file'] = self.create_certificate(
+                    name, 'basicConstraints=CA:false', f'subjectAltName=DNS:{role}.dc1.consul,DNS:localhost,IP:{address}')
+            self.agents.append(Agent(program, config))
+        self.servers, self.clients = self.agents[:servers], self.agents[servers:]
+
+    def create_certificate(self, name, *extensions):
+        """Returns the paths of a new certificate and its key. The certificate named ca signs the others."""
+        command = (f'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN={name}'
+                   f' -config /dev/null -out {name}.pem -keyout {name}.key -addext {" -addext ".join(extensions)}')
+        if name != 'ca':
+            command += ' -CA ca.pem -CAkey ca.key'
+        subprocess.run(command.split(), cwd=self.directory, check=True, capture_output=True)
+        return f'{self.directory}/{name}.pem', f'{self.directory}/{name}.key'
+
+    def __enter__(self):
+        def count_voters():
+            return sum(peer['Voter'] for peer in self.servers[0].get('/v1/operator/raft/configuration')['Servers'])
+
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            wait_for('all servers to become voters', lambda: count_voters() == len(self.servers))
+            for agent in self.agents:
+                wait_for(f'{agent.name} to join', lambda: agent.get(f'/v1/health/node/{agent.name}'))
+                wait_for(f'{agent.name} to accept writes', lambda: agent.put('/v1/kv/ready'))
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, exception_type, *_):
+        for agent in self.agents:
+            agent.kill()
+        self.reservation.close()
+        if exception_type or self.keep_logs:
+            for agent in self.agents:
+                shutil.rmtree(agent.data_dir, ignore_errors=True)
+            print(f"The agents' logs are in {self.directory}", file=sys.stderr)
+        else:
+            shutil.rmtree(self.directory)
+
+    def leader_and_follower(self):
+        address = wait_for('a leader', lambda: self.servers[0].get('/v1/status/leader')).partition(':')[0]
+        return sorted(self.servers, key=lambda server: server.address != address)[:2]
+
+    def cpu_seconds(self):
+        return sum(agent.cpu_seconds() for agent in self.agents)
+
+
+def reserve_network():
+    """Reserves a loopback network. Returns the socket that holds the reservation, and the network prefix."""
+    for third in range(256):
+        with contextlib.suppress(OSError):
+            return socket.create_server((f'127.63.{third}.254', HTTP_PORT)), f'127.63.{third}'
+    sys.exit('no free loopback network in 127.63.0.0/16')
