@@ -2518,8 +2518,8 @@ paths:
       tags: [acl]
       summary: Resume ACL replication
       description: |-
-        Not in Consul. Resumes replication after the primary datacenter was bootstrapped again or restored from a
-        snapshot. Replicated objects that no longer exist in the primary datacenter are deleted.
+        Not in Consul. Resumes replication after the primary datacenter was rebuilt without its data.
+        Replicated objects that no longer exist in the primary datacenter are deleted.
 
         Required ACL: `acl:write`.
       responses:

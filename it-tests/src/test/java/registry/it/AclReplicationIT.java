@@ -4,19 +4,23 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 
 /**
- * Tests ACL replication to a secondary datacenter in three situations: the primary datacenter is
- * running, it is down, and it has lost its data and been bootstrapped again.
+ * Tests ACL replication to a secondary datacenter while the primary datacenter fails, is rebuilt,
+ * is restored or is replaced.
  */
 final class AclReplicationIT {
     private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";
@@ -34,6 +38,7 @@ final class AclReplicationIT {
                 .with("node_name", datacenter + "-s1")
                 .with("primary_datacenter", "dc1")
                 .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("retry_interval_wan", "1s")
                 .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
                 .denyByDefault(token, ROOT)
                 .prepare();
@@ -120,14 +125,108 @@ final class AclReplicationIT {
         }
     }
 
+    @Test
+    void replicatesRevocationsAfterPrimaryIsRestoredRecoveredAndReplaced() throws Exception {
+        int[] first = Ports.free(5);
+        int[] second = Ports.free(5);
+        Path dataDir = directory.resolve("first");
+        String snapshot = directory.resolve("old.snap").toString();
+        try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
+                var secondary =
+                        prepare("dc2", second, first, directory.resolve("second"), "replication");
+                var successor =
+                        prepare(
+                                "dc1",
+                                Ports.free(5),
+                                second,
+                                directory.resolve("third"),
+                                "initial_management")) {
+            secondary.spawn();
+            primary.restart();
+            JsonNode old = createToken(primary, secondary);
+            cli(primary, "snapshot", "save", snapshot);
+            revoke(primary, secondary, old);
+            JsonNode newer = createToken(primary, secondary);
+
+            // An old snapshot is restored into the running cluster.
+            Launcher.Result restore = run(primary, "snapshot", "restore", snapshot);
+            awaitStatus(secondary, old, 200);
+            awaitStatus(secondary, newer, 403);
+            assertThat(restore.err()).contains("revoked");
+            revoke(primary, secondary, old);
+
+            // The cluster is recovered with peers.json.
+            primary.kill();
+            Files.writeString(
+                    Files.createDirectories(dataDir.resolve("raft")).resolve("peers.json"),
+                    "[{\"address\": \"127.0.0.1:%d\"}]".formatted(first[3]));
+            primary.restart();
+            assertThat(primary.log()).contains("recovered from peers.json");
+            revoke(primary, secondary, createToken(primary, secondary));
+
+            // The snapshot is restored into a new cluster, whose indexes are lower.
+            primary.kill();
+            Files.move(dataDir, directory.resolve("lost"));
+            primary.restart();
+            await().atMost(TIMEOUT).until(() -> status(secondary).contains("was recreated"));
+            cli(primary, "snapshot", "restore", snapshot);
+            awaitStatus(secondary, old, 200);
+
+            // The only server in the secondary's retry_join_wan is replaced.
+            successor.reconfigure("node_name", "dc1-s2");
+            successor.reconfigure("bootstrap_expect", 0);
+            successor.reconfigure("retry_join", List.of("127.0.0.1:" + first[2]));
+            successor.restart();
+            awaitText(secondary, "/v1/agent/members?wan=1", "dc1-s2");
+            cli(primary, "leave");
+            primary.awaitExit(TIMEOUT);
+            awaitText(secondary, "/v1/health/summary", "no response from 127.0.0.1:" + first[3]);
+            revoke(successor, secondary, old);
+        }
+    }
+
+    private static JsonNode createToken(AgentProcess primary, AgentProcess secondary)
+            throws Exception {
+        JsonNode token = Json.tree(send(primary, ROOT, "PUT", "/v1/acl/token", "{}").body());
+        awaitStatus(secondary, token, 200);
+        return token;
+    }
+
+    private static void revoke(AgentProcess primary, AgentProcess secondary, JsonNode token)
+            throws Exception {
+        String path = "/v1/acl/token/" + token.path("AccessorID").asText();
+        assertThat(send(primary, ROOT, "DELETE", path, "").text()).isEqualTo("true");
+        awaitStatus(secondary, token, 403);
+    }
+
+    private static void awaitStatus(AgentProcess agent, JsonNode token, int expected) {
+        String secret = token.path("SecretID").asText();
+        await().atMost(TIMEOUT)
+                .ignoreExceptions()
+                .until(
+                        () -> send(agent, secret, "GET", "/v1/acl/token/self", "").status(),
+                        status -> status == expected);
+    }
+
+    private static void awaitText(AgentProcess agent, String path, String text) {
+        await().atMost(TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(send(agent, ROOT, "GET", path, "").text()).contains(text));
+    }
+
     private static String status(AgentProcess agent) throws IOException, InterruptedException {
         return send(agent, "", "GET", "/v1/acl/replication", "").text();
     }
 
+    private static Launcher.Result run(AgentProcess agent, String... args) {
+        return Launcher.run(
+                Stream.concat(Stream.of(Launcher.registry().toString()), Stream.of(args)).toList(),
+                Map.of("CONSUL_HTTP_ADDR", agent.http(), "CONSUL_HTTP_TOKEN", ROOT),
+                "");
+    }
+
     private static String cli(AgentProcess agent, String... args) {
-        String[] all = List.of(args).toArray(new String[args.length + 1]);
-        all[args.length] = "-token=" + ROOT;
-        Launcher.Result result = agent.cli(all);
+        Launcher.Result result = run(agent, args);
         assertThat(result.exit()).as(result.err()).isZero();
         return result.out();
     }

@@ -255,11 +255,12 @@ public final class Agent implements AgentControl, AutoCloseable {
                             new HostMonitor(
                                     storage.directory.path(),
                                     connectivity::diagnose,
-                                    cluster::datacenterRejection,
+                                    cluster::wanWarning,
                                     warnings ->
                                             cluster.members.announce(
                                                     MembershipView.WARNING + "host_", warnings)));
             connectivity.onChange(monitor::checkNow);
+            cluster.onWanWarningChange(monitor::checkNow);
         }
         // Announce this agent only after all steps that can fail. Other members must not mistake
         // an agent that fails during startup for one that has restarted.

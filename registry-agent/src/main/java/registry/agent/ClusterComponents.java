@@ -111,11 +111,12 @@ final class ClusterComponents {
                         ? null
                         : closer.register(new WanDirectory(config, tls, storage.keyring));
         if (datacenters != null && !config.wan().primary().isEmpty()) {
+            WanDirectory directory = datacenters;
             server.startAclReplication(
                     new PrimaryDatacenter(
                             config.wan().primary(),
                             datacenters,
-                            () -> replicationToken(storage, tls)));
+                            () -> replicationToken(storage, directory)));
         }
         var rpc = closer.register(createForwarder(server, storage, transport));
         router = rpc;
@@ -133,8 +134,8 @@ final class ClusterComponents {
      * @throws ApiException if neither {@code verify_outgoing} nor enforced gossip encryption
      *     authenticates the remote servers
      */
-    private String replicationToken(NodeStorage storage, @Nullable TransportTls tls) {
-        if ((tls == null || !tls.isUsedForOutgoing()) && !storage.keyring.isStrict()) {
+    private String replicationToken(NodeStorage storage, WanDirectory directory) {
+        if (!directory.authenticatesServers()) {
             throw ApiException.rejected(
                     "cannot send acl.tokens.replication over an unauthenticated connection; "
                             + "on this server, either enable verify_outgoing, or set encrypt "
@@ -230,13 +231,15 @@ final class ClusterComponents {
         return datacenters == null ? List.of() : datacenters.members();
     }
 
-    /**
-     * Returns the reason why this server or a {@code retry_join_wan} server rejected a handshake
-     * between the two, or empty if no handshake was rejected. Servers that have already been
-     * discovered are ignored.
-     */
-    Optional<String> datacenterRejection() {
-        return datacenters == null ? Optional.empty() : datacenters.rejectionReason();
+    /** Returns the {@link WanDirectory#warning}, or empty if there is none. */
+    Optional<String> wanWarning() {
+        return datacenters == null ? Optional.empty() : datacenters.warning();
+    }
+
+    void onWanWarningChange(Runnable listener) {
+        if (datacenters != null) {
+            datacenters.onWarningChange(listener);
+        }
     }
 
     int datacenterCount() {

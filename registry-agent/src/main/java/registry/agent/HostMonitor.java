@@ -20,8 +20,8 @@ import registry.common.task.Loop;
 
 /**
  * A periodic check for problems that an operator has to fix. It detects a nearly full disk, blocked
- * gossip traffic, and a rejected connection to another datacenter. It also detects an enabled
- * systemd unit that may start Consul instead of this agent at the next boot.
+ * gossip traffic, and a failed connection to another datacenter. It also detects an enabled systemd
+ * unit that may start Consul instead of this agent at the next boot.
  */
 final class HostMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostMonitor.class);
@@ -41,8 +41,8 @@ final class HostMonitor implements AutoCloseable {
      *
      * @param port supplies the current problem with the gossip port, or empty if there is none. The
      *     supplier may block.
-     * @param datacenter supplies the reason why a connection to a remote datacenter was rejected,
-     *     or empty if none was rejected
+     * @param datacenter supplies the reason why a connection to a remote datacenter fails, or empty
+     *     if none fails
      * @param listener the consumer that receives all current warnings whenever they change. The map
      *     key is the kind of warning, such as {@code disk}.
      */

@@ -18,7 +18,8 @@ import registry.rpc.transport.Transport;
 
 /**
  * The RPC client that a server uses to reach the servers of a remote datacenter. Unlike a client
- * agent's {@link RpcClient}, it takes the addresses from the configuration instead of gossip.
+ * agent's {@link RpcClient}, it takes the addresses from the {@link WanDirectory} instead of
+ * gossip.
  *
  * <p>While no server responds, requests wait and retry. After seven seconds the datacenter is
  * considered unreachable, and requests fail fast until a server responds again.
@@ -33,6 +34,8 @@ final class RemoteDatacenterClient extends RpcClient {
      */
     private static final long IDLE_PROBE_INTERVAL_MILLIS = 30_000;
 
+    private static final int MAX_VOTERS = 16;
+
     private final String datacenter;
     private final long startNanos = System.nanoTime();
     private final Transport transport;
@@ -42,6 +45,7 @@ final class RemoteDatacenterClient extends RpcClient {
     private boolean wasUnreachable;
 
     private volatile boolean responsive;
+    private volatile List<String> voters = List.of();
 
     /**
      * The time from which the datacenter's downtime is measured. While the datacenter is
@@ -55,7 +59,7 @@ final class RemoteDatacenterClient extends RpcClient {
      *
      * @param localDatacenter the datacenter of this server
      * @param transport the transport, which is closed with this client
-     * @param addresses supplies the configured addresses that belong to the remote datacenter
+     * @param addresses supplies the addresses that belong to the remote datacenter
      */
     RemoteDatacenterClient(
             String localDatacenter,
@@ -79,6 +83,29 @@ final class RemoteDatacenterClient extends RpcClient {
                 .anyMatch(server -> server.address.equals(address) && server.isResponsive());
     }
 
+    /**
+     * Returns the addresses of the voters that the responsive servers report, or the previous
+     * result if there is no such report. Two kinds of servers are ignored: one without a leader,
+     * whose list may be outdated, and one that does not list the address at which it was reached,
+     * as happens behind NAT.
+     */
+    List<String> learnVoters() {
+        List<String> reported =
+                servers().stream()
+                        .filter(server ->
+                                server.isResponsive() && !server.status.leader().isEmpty())
+                        .filter(server -> server.status.peers().contains(server.address))
+                        .flatMap(server -> server.status.peers().stream())
+                        .filter(IpAddresses::isIpWithPort)
+                        .distinct()
+                        .limit(MAX_VOTERS)
+                        .toList();
+        if (!reported.isEmpty()) {
+            voters = reported;
+        }
+        return voters;
+    }
+
     @Override
     protected long checkServers(boolean idle) {
         long delayMillis = super.checkServers(idle);
@@ -95,9 +122,7 @@ final class RemoteDatacenterClient extends RpcClient {
                 && !serverListChecked
                 && System.nanoTime() - startNanos > WanDirectory.DISCOVERY_TIMEOUT_NANOS) {
             serverListChecked = true;
-            // Warn if some of the datacenter's servers have not been discovered. A configuration
-            // written for Consul often lists only one server in retry_join_wan, because Consul
-            // discovers the others through WAN gossip.
+            // Addresses are not learned behind NAT or over unauthenticated connections.
             if (servers().size() < peers().size()) {
                 LOG.warn(
                         "some servers of a remote datacenter have not been "
@@ -109,9 +134,12 @@ final class RemoteDatacenterClient extends RpcClient {
                         datacenter);
             }
         }
-        return idle && anyResponsive && pendingCalls() == 0
-                ? IDLE_PROBE_INTERVAL_MILLIS
-                : delayMillis;
+        if (idle && anyResponsive && pendingCalls() == 0) {
+            // Probing in turn at this interval could miss the replacement of the voters.
+            servers().forEach(this::probe);
+            return IDLE_PROBE_INTERVAL_MILLIS;
+        }
+        return delayMillis;
     }
 
     private boolean updateResponsiveness() {

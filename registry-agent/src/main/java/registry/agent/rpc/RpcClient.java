@@ -287,7 +287,7 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /** Requests the status of a server, with exponential backoff while it does not respond. */
-    private void probe(Candidate server) {
+    final void probe(Candidate server) {
         if (System.nanoTime() - server.lastFailedProbeNanos
                 < TimeUnit.MILLISECONDS.toNanos(server.backoffMillis)) {
             return;
@@ -297,10 +297,12 @@ public class RpcClient extends RetryingServerClient {
                     server.recordRoundTrip(nanos);
                     server.unresponsive = false;
                     server.backoffMillis = 0;
-                    boolean leaderChanged = !status.leader().equals(server.status.leader());
+                    boolean hasChanged =
+                            !status.leader().equals(server.status.leader())
+                                    || !status.peers().equals(server.status.peers());
                     server.status = status;
                     abandonIfLagging(server);
-                    if (leaderChanged) {
+                    if (hasChanged) {
                         requestHealthCheck();
                     }
                 },

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -18,7 +20,6 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.common.limit.LogRateLimiter;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 import registry.common.task.Clock;
@@ -42,6 +43,10 @@ import registry.rpc.transport.TransportTls;
  * responding, discovery starts again for its address, because the server may rejoin as part of a
  * different datacenter.
  *
+ * <p>If connections are authenticated, a client also uses the voters that its servers report, so
+ * the federation survives their replacement. It verifies them like configured addresses. They are
+ * not stored, and nothing is learned from incoming connections.
+ *
  * <p>This class is thread-safe.
  */
 public final class WanDirectory implements Datacenters, AutoCloseable {
@@ -52,7 +57,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     static final long DISCOVERY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     private final long startNanos = Clock.PLATFORM.nanos();
-    private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofHours(1));
+
     private final AgentConfig config;
     private final @Nullable TransportTls tls;
     private final Keyring keys;
@@ -60,11 +65,16 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     private final Map<String, PeerDialer> discoveryDialers = new ConcurrentHashMap<>();
 
+    /** The names that fail to resolve, and the addresses that were silent for a whole interval. */
+    private volatile SortedSet<String> unresponsive = new TreeSet<>();
+
+    private volatile Runnable warningListener = () -> {};
+
     /** The datacenter that each address last reported. */
     private final Map<String, String> datacenterByAddress = new ConcurrentHashMap<>();
 
     private final Map<String, RemoteDatacenterClient> clients = new ConcurrentHashMap<>();
-    private final Loop resolver = new Loop("wan-resolver", Clock.PLATFORM, this::resolveAll);
+    private final Loop resolver = new Loop("wan-resolver", Clock.PLATFORM, _ -> resolveAll());
 
     /**
      * Creates an empty directory.
@@ -102,23 +112,30 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      * Resolves the configured names periodically, because their DNS records may change, and dials
      * the addresses that have no responsive connection.
      */
-    private Duration resolveAll(long nowNanos) {
+    private Duration resolveAll() {
         Set<String> resolved = new HashSet<>();
-        boolean complete = true;
+        SortedSet<String> failed = new TreeSet<>();
         for (String name : config.wan().servers()) {
-            complete &= resolve(name, resolved);
+            if (!resolve(name, resolved)) {
+                failed.add(name);
+            }
         }
+        boolean complete = failed.isEmpty();
         for (String address : resolved) {
-            if (clients.values().stream().noneMatch(servers -> servers.isResponsive(address))) {
+            String datacenter = datacenterByAddress.get(address);
+            if (datacenter == null
+                    || clients.values().stream()
+                            .noneMatch(servers -> servers.isResponsive(address))) {
+                if (discoveryDialers.containsKey(address)
+                        && !config.node().datacenter().equals(datacenter)) {
+                    failed.add(address);
+                }
                 discoveryDialers.computeIfAbsent(address, this::startDiscovery);
             }
-            if (nowNanos - startNanos > DISCOVERY_TIMEOUT_NANOS
-                    && !datacenterByAddress.containsKey(address)
-                    && warningLimiter.allows(address)) {
-                LOG.warn(
-                        "retry_join_wan server has not responded since startup: address={}",
-                        address);
-            }
+        }
+        if (!failed.equals(unresponsive)) {
+            unresponsive = failed;
+            warningListener.run();
         }
         if (complete) {
             datacenterByAddress.keySet().retainAll(resolved);
@@ -140,7 +157,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             for (InetAddress ip : InetAddress.getAllByName(hostPort.host())) {
                 resolved.add(
                         IpAddresses.withPort(
-                                ip.getHostAddress(), isGossipPort ? port : hostPort.port()));
+                                IpAddresses.shortest(ip), isGossipPort ? port : hostPort.port()));
             }
             return true;
         } catch (IOException e) {
@@ -187,9 +204,25 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     private Map<String, MembershipView.State> addresses(String datacenter) {
-        return datacenterByAddress.entrySet().stream()
-                .filter(entry -> entry.getValue().equals(datacenter))
-                .collect(Collectors.toMap(Map.Entry::getKey, entry -> MembershipView.State.ALIVE));
+        Set<String> addresses =
+                datacenterByAddress.entrySet().stream()
+                        .filter(entry -> entry.getValue().equals(datacenter))
+                        .map(Map.Entry::getKey)
+                        .collect(Collectors.toCollection(HashSet::new));
+        RemoteDatacenterClient client = clients.get(datacenter);
+        if (client != null && !addresses.isEmpty() && authenticatesServers()) {
+            addresses.addAll(client.learnVoters());
+        }
+        return addresses.stream()
+                .collect(Collectors.toMap(address -> address, _ -> MembershipView.State.ALIVE));
+    }
+
+    /**
+     * Returns whether remote servers must present a certificate or prove that they have a gossip
+     * key.
+     */
+    public boolean authenticatesServers() {
+        return (tls != null && tls.isUsedForOutgoing()) || keys.isStrict();
     }
 
     private void stopDiscovery(String address) {
@@ -244,8 +277,26 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      * Returns why a handshake with a {@code retry_join_wan} server was rejected by either side, or
      * empty if none was rejected. Only servers that are still being discovered are considered.
      */
-    public Optional<String> rejectionReason() {
+    private Optional<String> rejectionReason() {
         return transport.rejectionReason(discoveryDialers.keySet());
+    }
+
+    /** Returns why some entries of {@code retry_join_wan} do not work, or empty if all work. */
+    public Optional<String> warning() {
+        // The list comes last, because gossip truncates long warnings.
+        String prefix =
+                "a restart needs a working address for each datacenter, so update those of replaced servers: no response from ";
+        SortedSet<String> failed = unresponsive;
+        return rejectionReason()
+                .or(() ->
+                        failed.isEmpty()
+                                ? Optional.empty()
+                                : Optional.of(prefix + String.join(", ", failed)));
+    }
+
+    /** Sets the listener for changes of the unresponsive addresses. It must not block. */
+    public void onWarningChange(Runnable listener) {
+        warningListener = listener;
     }
 
     @Override

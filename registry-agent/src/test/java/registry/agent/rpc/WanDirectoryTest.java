@@ -12,14 +12,18 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
@@ -48,6 +52,8 @@ class WanDirectoryTest {
     private static final ServerRequest READ = ServerRequest.of(KvEndpoint.GET, "a");
 
     private final List<AutoCloseable> opened = new ArrayList<>();
+
+    private Keyring keys = Keyring.off();
 
     private <T extends AutoCloseable> T closeLater(T resource) {
         opened.add(resource);
@@ -81,7 +87,8 @@ class WanDirectoryTest {
         final String datacenter;
         final List<RequestId> writes = new CopyOnWriteArrayList<>();
         final HeldReads held = new HeldReads();
-        private final Transport transport = new Transport(() -> datacenter(), null);
+        volatile List<String> otherVoters = List.of();
+        private final Transport transport = new Transport(() -> datacenter(), null, keys);
         private final LeaderForwarder rpc;
         private final InetSocketAddress at;
 
@@ -133,7 +140,7 @@ class WanDirectoryTest {
 
         @Override
         public List<String> peers() {
-            return List.of(leader());
+            return Stream.concat(Stream.of(leader()), otherVoters.stream()).toList();
         }
 
         @Override
@@ -153,8 +160,7 @@ class WanDirectoryTest {
         }
         String settings = "\"retry_interval_wan\": \"1s\", \"retry_join_wan\": [%s]";
         var directory =
-                closeLater(
-                        new WanDirectory(config(settings.formatted(servers)), null, Keyring.off()));
+                closeLater(new WanDirectory(config(settings.formatted(servers)), null, keys));
         directory.start();
         return directory;
     }
@@ -225,6 +231,79 @@ class WanDirectoryTest {
             assertThat(server.addr()).isEqualTo("127.0.0.1");
             assertThat(server.status()).isEqualTo(Member.ALIVE);
         });
+    }
+
+    private void enableEncryption() throws Exception {
+        String key = "\"encrypt\": \"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=\"";
+        keys = Keyring.of(config(key).gossip().security(), null);
+    }
+
+    /** No requests are sent during the replacements, so the directory is idle. */
+    @Test
+    void followsRollingReplacementAndReportsDeadConfiguredAddress() throws Exception {
+        enableEncryption();
+        var voters = new ArrayList<Site>();
+        for (int i = 0; i < 3; i++) {
+            addVoter(voters);
+        }
+        Site configured = voters.getFirst();
+        WanDirectory datacenters = directoryOf(configured);
+        await().until(() -> aliveCount(datacenters) == 3);
+        assertThat(datacenters.warning()).isEmpty();
+
+        var random = new Random(Long.getLong("registry.seed", 1));
+        for (int i = 0; i < 8; i++) {
+            Site replaced = voters.remove(i < 3 ? 0 : random.nextInt(3));
+            Site added = addVoter(voters);
+            replaced.close();
+            await().until(() ->
+                    ((RemoteDatacenterClient) datacenters.in("dc2")).isResponsive(added.leader()));
+        }
+        assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
+        await().until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
+        await().until(() ->
+                datacenters.warning().orElse("").endsWith("from " + configured.leader()));
+
+        new Site("dc2", configured.at.getPort(), Datacenters.NONE);
+        await().until(() -> datacenters.warning().isEmpty());
+    }
+
+    private Site addVoter(List<Site> voters) throws IOException {
+        voters.add(new Site("dc2", reservePort(), Datacenters.NONE));
+        voters.forEach(each ->
+                each.otherVoters =
+                        voters.stream().filter(other -> other != each).map(Site::leader).toList());
+        return voters.getLast();
+    }
+
+    private static long aliveCount(WanDirectory datacenters) {
+        return datacenters.members().stream().filter(each -> each.status() == Member.ALIVE).count();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void sendsNoRequestToUnverifiedAddress(boolean isEncrypted) throws Exception {
+        var withoutKey = new Site("dc2", 0, Datacenters.NONE);
+        if (isEncrypted) {
+            enableEncryption();
+        }
+        var otherDatacenter = new Site("dc3", 0, Datacenters.NONE);
+        var remote = new Site("dc2", reservePort(), Datacenters.NONE);
+        remote.otherVoters =
+                List.of(
+                        "",
+                        "a.invalid:1",
+                        "127.0.0.1:99999",
+                        withoutKey.leader(),
+                        otherDatacenter.leader());
+        WanDirectory datacenters = directoryOf(remote);
+        await().until(() -> aliveCount(datacenters) > 0);
+        var client = (RemoteDatacenterClient) datacenters.in("dc2");
+        client.refreshServers();
+        assertThat(client.servers()).hasSize(isEncrypted ? 3 : 1);
+        remote.close();
+
+        assertThatThrownBy(() -> read(client)).hasMessageStartingWith("Remote DC has no server");
     }
 
     @Test

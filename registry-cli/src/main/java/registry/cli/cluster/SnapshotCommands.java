@@ -119,6 +119,14 @@ public final class SnapshotCommands {
     public static void restore(Flags flags, Terminal terminal, AgentConnection agent)
             throws IOException {
         Path file = existingFile(flags);
+        // This route needs no permission, and fails if ACLs are disabled.
+        if (agent.send(RESTORE_FAILED, "GET", "/v1/acl/replication", new UrlQuery(), new byte[0])
+                .isOk()) {
+            terminal.printError(
+                    "Warning: A restore deletes the ACL tokens that were created after the snapshot, "
+                            + "and revives those that were revoked since. This also applies to every "
+                            + "datacenter that replicates ACLs from this one.");
+        }
         String report = "";
         try (var _ = Progress.start(terminal, () -> "Restoring snapshot")) {
             if (SnapshotFile.isSnapshotFile(file)) {

@@ -78,6 +78,16 @@ public final class IpAddresses {
                 Integer.parseInt(text.substring(colon + 1)));
     }
 
+    /** Returns whether a string is an IP address and a port in the format of {@link #withPort}. */
+    public static boolean isIpWithPort(String text) {
+        int colon = text.lastIndexOf(':');
+        String port = text.substring(colon + 1);
+        return colon > 0
+                && isIp(withoutBrackets(text.substring(0, colon)))
+                && port.matches("[1-9]\\d{0,4}")
+                && Integer.parseInt(port) <= 65_535;
+    }
+
     /** Removes the enclosing brackets, if any, from a host such as {@code [::1]}. */
     public static String withoutBrackets(String text) {
         return text.startsWith("[") && text.endsWith("]")

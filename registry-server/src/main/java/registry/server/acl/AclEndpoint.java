@@ -72,7 +72,7 @@ public record AclEndpoint(
 
     /**
      * The internal route that returns the tokens, policies and roles for replication to another
-     * datacenter. If the parameter {@code known} equals the current ACL index, the caller is up to
+     * datacenter. If the parameter {@code known} equals their current digest, the caller is up to
      * date and the lists are empty.
      */
     public static final ServerRoute<AclEndpoint> REPLICATION_SOURCE =
@@ -315,7 +315,7 @@ public record AclEndpoint(
 
     /**
      * Records the operator's confirmation that replication may continue after the primary
-     * datacenter has been recreated, restored or bootstrapped again.
+     * datacenter has been recreated.
      */
     ApiResponse acceptPrimary(State state, Authorizer caller, ServerRequest request) {
         caller.require(WRITE);
@@ -508,20 +508,8 @@ public record AclEndpoint(
     }
 
     private ReadPlan source(ServerRequest request) {
-        long known = knownIndex(request.first("known"));
-        String clusterId = consensus.stats().getOrDefault("cluster_id", "");
-        return read(
-                TokenResolver.SCOPE,
-                (state, _) -> AclReplicationPayload.of(state, clusterId, known));
-    }
-
-    private static long knownIndex(String text) {
-        try {
-            return Long.parseLong(text);
-        } catch (NumberFormatException e) {
-            throw ApiException.badRequest(
-                    "Invalid value \"%s\" for query parameter \"known\": expected a number", text);
-        }
+        String known = request.first("known");
+        return read(TokenResolver.SCOPE, (state, _) -> AclReplicationPayload.of(state, known));
     }
 
     /** Serves {@code /v1/acl/policies}, which omits the rules. */

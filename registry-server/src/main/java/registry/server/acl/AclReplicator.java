@@ -96,6 +96,9 @@ public final class AclReplicator implements AutoCloseable {
      */
     private long lastComparedIndex = -1;
 
+    /** The primary datacenter's digest at that comparison. Confined to {@link #loop}. */
+    private String lastComparedDigest = "";
+
     public AclReplicator(
             PrimaryDatacenter primary,
             StateStore store,
@@ -162,7 +165,7 @@ public final class AclReplicator implements AutoCloseable {
         // comparison. The local change may have resolved a replication conflict.
         boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
         long knownIndex = unchanged ? status().replicatedIndex() : 0;
-        var params = Map.of("known", List.of(Long.toString(knownIndex)));
+        var params = Map.of("known", List.of(unchanged ? lastComparedDigest : ""));
         ServerRequest request =
                 ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, "", params)
                         .withToken(primary.secret().get())
@@ -179,8 +182,8 @@ public final class AclReplicator implements AutoCloseable {
         if (!acceptedCluster.equals(cluster)
                 && ReplicatedAclTable.isDifferentCluster(store.current(), cluster)) {
             throw ApiException.rejected(
-                    ("replication is paused because primary datacenter %s was recreated, "
-                                    + "restored or bootstrapped again and may have lost tokens. To replace "
+                    ("replication is paused because primary datacenter %s was recreated "
+                                    + "without its ACLs. Restore a snapshot there. Alternatively, to replace "
                                     + "the replicated ACLs with the primary datacenter's current ACLs, run: "
                                     + "registry acl replication -accept")
                             .formatted(primary.name()));
@@ -198,6 +201,7 @@ public final class AclReplicator implements AutoCloseable {
             AclOp.Copy op = difference.nextCommand();
             if (op == null) {
                 lastComparedIndex = local.index(TokenResolver.SCOPE);
+                lastComparedDigest = remote.digest();
                 return difference.conflicts();
             }
             proposer.propose(op);

@@ -3,7 +3,6 @@ package registry.server.autopilot;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Collections;
@@ -23,7 +22,6 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.common.limit.LogRateLimiter;
-import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 import registry.common.os.DiskIo;
 import registry.common.os.HeapMonitor;
@@ -196,18 +194,10 @@ final class ClusterDriver implements AutoCloseable {
     }
 
     private void onCaller(String caller) {
-        if (looksForFormerCluster() && isAddress(caller) && callers.put(caller, true) == null) {
+        if (looksForFormerCluster()
+                && IpAddresses.isIpWithPort(caller)
+                && callers.put(caller, true) == null) {
             loop.wake();
-        }
-    }
-
-    private static boolean isAddress(String text) {
-        try {
-            HostPort parsed = HostPort.parse(text, 0);
-            InetAddress.ofLiteral(parsed.host());
-            return parsed.port() > 0;
-        } catch (IOException | IllegalArgumentException invalid) {
-            return false;
         }
     }
 

@@ -78,7 +78,7 @@ final class AclOpTest {
                         "a1", "s1", "t", List.of(), AclGrants.NONE, false, "", end, "", "h", 1, 1);
         var source =
                 new AclReplicationPayload(
-                        "c", primaryNow, true, List.of(), List.of(), List.of(token));
+                        "c", "", primaryNow, true, List.of(), List.of(), List.of(token));
         assertThat(new ReplicatedAclTable.Difference(State.empty(), source).nextCommand().tokens())
                 .extracting(AclOp.CreateToken::lifetimeMillis)
                 .containsExactly(90_000L);

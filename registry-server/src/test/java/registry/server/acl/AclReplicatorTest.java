@@ -11,13 +11,16 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.AclPolicy;
 import registry.api.AclReplication;
 import registry.api.ApiException;
 import registry.api.json.Json;
@@ -26,6 +29,7 @@ import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
+import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.TestClock;
 import registry.server.TestServer;
@@ -34,6 +38,7 @@ import registry.server.fsm.Fsm;
 import registry.server.kv.KvEndpoint;
 import registry.server.rpc.Proposer;
 import registry.server.state.Op;
+import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
@@ -277,7 +282,7 @@ final class AclReplicatorTest {
     }
 
     @Test
-    void pausesReplicationFromRebootstrappedPrimaryUntilAccepted() throws Exception {
+    void keepsReplicatingAfterBootstrapResetAndUpdateOfAnonymousToken() throws Exception {
         createPolicy(primary, ROOT, "app", RULES);
         JsonNode token = createToken(primary, ROOT, "app", false);
         String secret = token.path("SecretID").asText();
@@ -293,12 +298,33 @@ final class AclReplicatorTest {
         }
         Files.writeString(reset, rejection.replaceAll("\\D", ""));
         primary.write("PUT /v1/acl/bootstrap", "", Map.of());
+        write(
+                primary,
+                ROOT,
+                "PUT /v1/acl/token/",
+                Authorizer.ANONYMOUS,
+                Map.of("Description", "x"));
         deleteToken(primary, token);
-        await().until(() -> status().lastErrorMessage().contains("was recreated"));
-        assertThat(mayRead(secret)).isTrue();
-
-        assertThat(write(secondary, ROOT, "PUT /v1/acl/replication", "", "").asBoolean()).isTrue();
         await().until(() -> !mayRead(secret));
-        await().until(() -> status().lastErrorMessage().isEmpty());
+    }
+
+    /** A recovered primary can reach the index that a secondary knows with different writes. */
+    @Test
+    void sendsAllObjectsWhenContentDiffersAtSameIndex() {
+        State base = primary.state();
+        List<State> histories =
+                Stream.of("lost", "new")
+                        .map(name ->
+                                new AclOp.PutPolicy(
+                                        AclPolicy.of(UUID.randomUUID().toString(), name, "", RULES),
+                                        true))
+                        .map(op -> Fsm.after(base, base.index() + 1, 0, op))
+                        .toList();
+        String known = AclReplicationPayload.of(histories.getFirst(), "").digest();
+
+        assertThat(AclReplicationPayload.of(histories.getFirst(), known).complete()).isFalse();
+        assertThat(AclReplicationPayload.of(histories.getLast(), known).policies())
+                .extracting(AclPolicy::name)
+                .containsExactly("new");
     }
 }
