@@ -63,12 +63,13 @@ say() {
 
 # The function follow runs the shell blocks of the documentation page $1, or only those of its section $2, on the hosts
 # that each block names. A block that is marked "eventually" is repeated until it succeeds. Like a reader, the function
-# replaces the placeholders KEY and SECRET_ID with values from the output of earlier commands.
+# pastes secrets from the output of earlier commands at the prompts. It never edits a block, so no secret can reach the
+# shell history.
 declare -i blocks=0
 install_page=docs/getting-started/install.md
 cluster_page=docs/getting-started/cluster.md
 upgrade_page=docs/guides/upgrade.md
-key= secret_id= webhook_url=http://10.0.0.254:9000/hook
+key= secret_id= tokens= webhook_url=http://10.0.0.254:9000/hook
 follow() {
     local line names= text= inside= name
     while IFS= read -r line; do
@@ -96,23 +97,49 @@ follow() {
 run_block() {
     local text=$2 output=$work/$1/output
     say "$1: ${text%%$'\n'*}"
-    text=${text//KEY/$key} text=${text//SECRET_ID/$secret_id} text=${text//WEBHOOK_URL/$webhook_url}
+    case $text in
+        *-encrypt=-*) echo "$key" ;;
+        read*_token*) echo "$tokens" ;;
+        read*webhook_url*) echo "$webhook_url" ;;
+    esac >"$work/$1/root/root/.input"
     if [[ $3 == eventually ]]; then
         within 60 "$1" "$text"
         return
     fi
-    on_host "$1" "${text}export -p | grep CONSUL_ >.exports || true" >"$output" 2>&1 || die "$1: $text$(tail -n 20 "$output")"
+    # "set -e" ignores a failure before "&&", so check the block's status too.
+    on_host "$1" "exec <.input; ${text}((\$? == 0)); declare -p | grep -E '^declare -. (CONSUL_|[a-z]+_(token|url)=)' >.exports || true" >"$output" 2>&1 \
+        || die "$1: $text$(tail -n 20 "$output")"
     case $text in
-        'registry setup -server -acl'*-encrypt=* | 'registry setup -client'*)
-            grep -qxF "    ${text%%$'\n'*}" "$work/printed" || die "the first server did not print: ${text%%$'\n'*}" ;;
-        'registry setup -server -acl'*)
+        *-encrypt=-*) require_printed "${text%% &&*}" ;;
+        'registry setup -server -acl '*)
             cp "$output" "$work/printed"
-            key=$(sed -n 's/.* -client .* -encrypt=//p' "$output")
+            key=$(grep -oE '[A-Za-z0-9+/]{43}=' "$output")
             ;;
-        'registry acl bootstrap'*) secret_id=$(awk '/^SecretID/ {print $2}' "$output") ;;
-        token=*set-agent-token*)
-            [[ -z $(printf %s "$text" | grep -vxFf <(sed 's/^ *//' "$work/printed")) ]] || die "the first server did not print: $text" ;;
+        *'registry acl bootstrap'*)
+            require_printed "${text%%$'\n'*}"
+            secret_id=$(tail -n 1 "$output")
+            ;;
+        'registry acl token create'*) tokens=$(<"$output") ;;
     esac
+}
+
+require_printed() {
+    grep -qxF "    $1" "$work/printed" || die "the first server did not print: $1"
+}
+
+# Follows the tutorial while sampling the process list of all hosts, and checks where its secrets have gone.
+follow_tutorial() {
+    while sleep 0.1; do ps -eww -o args=; done >"$work/arguments" &
+    local sampler=$!
+    follow "$cluster_page"
+    kill $sampler
+    grep -qE -- '-Xmx.* acl token create' "$work/arguments" || die "the samples of the process list missed the CLI"
+    on_host s1 'registry acl token list -format=json >/tmp/tokens
+        jq -e "map(select(any(.Policies[]?; .Name == \"global-management\"))) | length == 1" /tmp/tokens >/dev/null
+        jq -er ".[].SecretID | select(length == 36)" /tmp/tokens' >"$work/secrets" || die "expected exactly one management token"
+    printf '%s\n' "$key" "$webhook_url" >>"$work/secrets"
+    ! grep -m 1 -Ff "$work/secrets" "$work/arguments" || die "a secret appeared in the arguments of a process"
+    ! grep -rlF "$secret_id" "$work"/*/upper/etc "$work"/{s2,s3,web1,web2}/upper/root || die "the management token has left the shell on s1"
 }
 
 leader='curl -sf localhost:8500/v1/status/leader | grep -q :'
@@ -257,7 +284,10 @@ part_cluster() {
         boot "$name" "10.0.0.$((${#name} == 2 ? ${name#s} : 3 + ${name#web}))"
     done
     start_internet
-    follow "$cluster_page"
+    follow_tutorial
+    for name in s2 s3 web1 web2; do
+        on_host "$name" "echo 'export CONSUL_HTTP_TOKEN=$secret_id' >>.exports"
+    done
     grep -qx 'Hello from web2' "$work/web2/output" || die "the site did not fail over: $(cat "$work/web2/output")"
     await_notification '\[DEGRADED\] web '
     on_host web1 'systemctl start web'
@@ -277,7 +307,7 @@ part_cluster() {
             echo "header = \"X-Consul-Token: $CONSUL_HTTP_TOKEN\"" >>.curlrc' || die "$name: the web UI, the API or a secret has the wrong permissions"
     done
     on_host s1 "$(grep -m 1 '^registry setup' "$cluster_page")" >"$work/last"
-    grep -q 'is unchanged' "$work/last" && grep -qF -- "-encrypt=$key" "$work/last" || die "repeated setup: $(cat "$work/last")"
+    grep -q 'is unchanged' "$work/last" && grep -qxF "    $key" "$work/last" || die "repeated setup: $(cat "$work/last")"
 
     say 'web1: a stopped agent does not leave, and keeps its lock'
     on_host web1 'id=$(curl -sf -X PUT -d "{\"NodeChecks\": []}" localhost:8500/v1/session/create | jq -r .ID)
@@ -418,7 +448,7 @@ part_rpm() {
     ip address add 10.0.0.12/24 dev switch
     chroot "$root" sh -ec '
         test "$(stat -c "%a %U:%G" /etc/consul.d)" = "750 root:registry"
-        registry setup -server -bind=127.0.0.1
+        registry setup -server -acl=false -bind=127.0.0.1
         su -s /bin/sh registry -c "registry validate /etc/consul.d"
         registry-haproxy run --help >/dev/null
         su -s /bin/sh registry -c "consul agent -dev" >/tmp/log 2>&1 &

@@ -3940,6 +3940,7 @@ components:
             type: string
             description: |-
               `builtin/service`, `builtin/node`, `builtin/dns`, `builtin/nomad-server` or `builtin/nomad-client`.
+              Not in Consul: `builtin/registry-haproxy` and `builtin/notifications`.
           TemplateVariables:
             type: object
             properties:

@@ -162,11 +162,10 @@ final class NotificationsIT {
     }
 
     private static String createToken(AgentProcess agent) throws Exception {
-        var policy = Map.of("Name", "notifications", "Rules", example("node_prefix"));
-        put(agent, "/v1/acl/policy", JSON.writeValueAsString(policy));
-        String token =
-                put(agent, "/v1/acl/token", "{\"Policies\": [{\"Name\": \"notifications\"}]}");
-        return JSON.readTree(token).get("SecretID").asText();
+        String command = example("acl token create").strip().replaceFirst("^registry ", "");
+        Launcher.Result result = agent.cli((command + " -token=" + ROOT).split(" "));
+        assertThat(result.exit()).as(result.err()).isZero();
+        return result.out().strip();
     }
 
     private static String put(AgentProcess agent, String path, String body) throws Exception {

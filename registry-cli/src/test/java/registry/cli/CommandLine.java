@@ -129,7 +129,7 @@ public final class CommandLine implements AutoCloseable {
         return runWith("", args);
     }
 
-    Result runWith(String input, String... args) {
+    public Result runWith(String input, String... args) {
         return runWith(new ByteArrayInputStream(input.getBytes(StandardCharsets.UTF_8)), args);
     }
 

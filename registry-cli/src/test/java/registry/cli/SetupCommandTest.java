@@ -130,8 +130,7 @@ class SetupCommandTest {
         assertConfigures(directory, node, key, bind.getValue());
         assertThat(contents(directory)).hasSize(before.size() + 1).containsAllEntriesOf(before);
         assertThat(first.out().contains("acl bootstrap")).isEqualTo(createsKey && node.hasAcls);
-        assertThat(first.out().contains("set-agent-token"))
-                .isEqualTo(node.isServer && node.hasAcls);
+        assertThat(first.out()).doesNotContain("global-management", "SECRET_ID");
         if (createsKey && !(count == 0 && bind.getValue().equals("127.0.0.1"))) {
             List<String> servers = count == 0 ? List.of(bind.getValue()) : node.servers;
             assertPrintedCommandsJoin(first.out(), node, servers, key);
@@ -165,9 +164,7 @@ class SetupCommandTest {
         if (!node.servers.isEmpty()) {
             args.add("-join=" + String.join(pick(List.of(",", ", ")), node.servers));
         }
-        if (node.hasAcls) {
-            args.add("-acl");
-        }
+        args.add(node.hasAcls ? "-acl" : "-acl=false");
         if (!node.datacenter.equals("dc1")) {
             args.add("-datacenter=" + node.datacenter);
         }
@@ -224,7 +221,8 @@ class SetupCommandTest {
             String output, Node first, List<String> servers, String key) throws IOException {
         List<String> commands =
                 output.lines().filter(each -> each.startsWith("    registry setup ")).toList();
-        assertThat(commands).hasSize(2);
+        assertThat(commands).hasSize(2).noneMatch(command -> command.contains(key));
+        assertThat(output.lines()).contains("    " + key);
         for (boolean isServer : List.of(true, false)) {
             String command = commands.get(isServer ? 0 : 1).strip();
             assertThat(command.replaceAll("'[^']*'", ""))
@@ -232,7 +230,7 @@ class SetupCommandTest {
                     .matches("[\\w =,.:+/-]+");
             List<String> args = Stream.of(command.replace("'", "").split(" ")).skip(2).toList();
             Path directory = Files.createTempDirectory(root, "other");
-            assertThat(setup(directory, "", with(args, "-bind=10.0.0.8")).code()).isZero();
+            assertThat(setup(directory, key + "\n", with(args, "-bind=10.0.0.8")).code()).isZero();
             var other = new Node(isServer, servers, first.hasAcls, first.datacenter);
             assertConfigures(directory, other, key, "10.0.0.8");
         }
@@ -258,7 +256,7 @@ class SetupCommandTest {
 
     @Test
     void createsDifferentKeyForEachClusterAndKeepsItWhenReplacingFile() throws IOException {
-        List<String> args = List.of("-server", "-bind=10.0.0.1");
+        List<String> args = List.of("-server", "-acl", "-bind=10.0.0.1");
         Path other = root.resolve("other");
         setup(root, "", args);
         setup(other, "", args);
@@ -274,7 +272,7 @@ class SetupCommandTest {
     @Test
     void recordsPrivateAddressOnlyIfHostHasExactlyOne() {
         List<String> addresses = ConfigLoader.privateAddresses();
-        Result result = setup(root, "", List.of("-server"));
+        Result result = setup(root, "", List.of("-server", "-acl"));
         if (addresses.size() == 1) {
             assertThat(load(root).config().addresses().bind()).isEqualTo(addresses.getFirst());
         } else {
@@ -310,16 +308,27 @@ class SetupCommandTest {
         }
         Map<Path, String> before = contents(root);
 
-        Result result = setup(root, "", List.of(("-bind=10.0.0.1 " + args).split(" ")));
+        Result result = setup(root, "", List.of(("-acl -bind=10.0.0.1 " + args).split(" ")));
 
         assertThat(result.code()).isEqualTo(1);
         assertThat(result.err()).contains(error);
         assertThat(contents(root)).isEqualTo(before);
     }
 
+    @ParameterizedTest
+    @CsvSource({"-server", "-client"})
+    void requiresExplicitAclChoice(String role) {
+        Result result = setup(root, KEY, List.of(role, "-join=a", "-bind=10.0.0.1", "-encrypt=-"));
+
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.err()).contains("-acl=false");
+        assertThat(root).isEmptyDirectory();
+    }
+
     @Test
     void keepsEditedCommentsAndOverridesInOtherFiles() throws IOException {
-        List<String> args = List.of("-client", "-join=a", "-bind=10.0.0.1", "-encrypt=" + KEY);
+        List<String> args =
+                List.of("-client", "-acl", "-join=a", "-bind=10.0.0.1", "-encrypt=" + KEY);
         setup(root, "", args);
         Path file = root.resolve("00-setup.hcl");
         Files.writeString(file, "# Rack 4\n" + Files.readString(file));

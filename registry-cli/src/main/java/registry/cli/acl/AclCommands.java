@@ -72,27 +72,35 @@ public final class AclCommands {
             response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
         }
         AclKind.TOKEN.show(agent.requireOk(errorPrefix, response), flags, terminal);
-        if (!flags.isJson()) {
+        if (!flags.isJson() && !flags.isOn("secret-only")) {
             terminal.printError(
                     """
                     Store the SecretID securely. It grants full access to the cluster. Next steps:
-                      export CONSUL_HTTP_TOKEN=SECRETID
+                      read -rs CONSUL_HTTP_TOKEN && export CONSUL_HTTP_TOKEN    # paste the SecretID
                       registry acl denials      # list requests that lack a permission
                       registry acl token create -description "the app" -service-identity web\
                     """);
         }
     }
 
-    public static void setAgentToken(Flags flags, Terminal terminal, AgentConnection agent) {
+    public static void setAgentToken(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
         if (flags.arguments().size() != 2) {
             throw CommandException.usageError(
                     "Expected two arguments: the type and the SecretID of the token");
         }
         String type = flags.arguments().getFirst();
+        String source = flags.arguments().getLast();
+        String secret = terminal.secret(source, "Token");
+        if (secret.isEmpty() && !source.isEmpty()) {
+            throw new CommandException(
+                    "The token from \"%s\" is empty. To remove the agent's token, pass \"\"."
+                            .formatted(source));
+        }
         agent.putJson(
                 "Failed to set ACL token \"%s\"".formatted(type),
                 UrlQuery.path("/v1/agent/token/", type),
-                Map.of("Token", flags.arguments().getLast()));
+                Map.of("Token", secret));
         terminal.println("ACL token \"%s\" set successfully".formatted(type));
     }
 

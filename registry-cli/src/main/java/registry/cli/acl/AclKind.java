@@ -203,7 +203,9 @@ public enum AclKind {
 
     void show(Response response, Flags flags, Terminal terminal) {
         JsonNode object = Json.tree(response.body());
-        if (flags.isJson()) {
+        if (flags.isOn("secret-only")) {
+            terminal.println(object.path("SecretID").asText());
+        } else if (flags.isJson()) {
             terminal.printJson(object);
         } else {
             boolean meta = flags.isOn("meta");

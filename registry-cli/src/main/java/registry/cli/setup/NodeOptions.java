@@ -46,6 +46,10 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
             throw CommandException.usageError(
                     "A client agent needs -join with the addresses of the servers.");
         }
+        if (!flags.isGiven("acl")) {
+            throw CommandException.usageError(
+                    "Specify -acl to require ACL tokens, or -acl=false to give every API client full access. Make the same choice on all nodes.");
+        }
         return new NodeOptions(
                 isServer, servers, flags.get("datacenter", DEFAULT_DATACENTER), flags.isOn("acl"));
     }
@@ -68,15 +72,14 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
     }
 
     /** Returns the shell command that sets up a node with these options. */
-    String command(String key) {
+    String command() {
         String join = String.join(",", servers);
         return "registry setup "
                 + (isServer ? "-server" : "-client")
-                + (hasAcls ? " -acl" : "")
+                + (hasAcls ? " -acl" : " -acl=false")
                 + (datacenter.equals(DEFAULT_DATACENTER) ? "" : " -datacenter=" + datacenter)
                 + (join.contains("[") ? " -join='" + join + "'" : " -join=" + join)
-                + " -encrypt="
-                + key;
+                + " -encrypt=-";
     }
 
     /** Returns the content of the configuration file. */

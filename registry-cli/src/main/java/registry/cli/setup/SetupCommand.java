@@ -70,8 +70,12 @@ public final class SetupCommand {
         if (options.isServer() && !flags.isGiven("encrypt")) {
             printJoinSteps(terminal, options, address, key);
         }
-        if (options.isServer() && options.hasAcls()) {
-            printTokenSteps(terminal, options.canBootstrap() && !flags.isGiven("encrypt"));
+        if (options.hasAcls() && options.canBootstrap() && !flags.isGiven("encrypt")) {
+            printStep(
+                    terminal,
+                    "When all servers are running, create the management token and store it securely:",
+                    "export CONSUL_HTTP_TOKEN=$(registry acl bootstrap -secret-only)",
+                    "echo \"$CONSUL_HTTP_TOKEN\"");
         }
     }
 
@@ -79,7 +83,7 @@ public final class SetupCommand {
     private static String key(Flags flags, Terminal terminal, NodeOptions options, ConfigFile file)
             throws IOException {
         if (flags.isGiven("encrypt")) {
-            String key = terminal.text(flags.get("encrypt")).strip();
+            String key = terminal.secret(flags.get("encrypt"), "Gossip key");
             if (key.isEmpty()) {
                 throw new CommandException(
                         "Invalid -encrypt: the key is empty. Pass the key that \"registry setup\" printed on the first server.");
@@ -90,7 +94,7 @@ public final class SetupCommand {
         if (existing.isEmpty() && !options.canBootstrap()) {
             throw new CommandException(
                     """
-                    A node that joins a cluster needs the gossip key. Pass it with -encrypt.
+                    A node that joins a cluster needs the gossip key. To enter it, add -encrypt=-.
                     To create a cluster, use -server and list all of its servers in -join. For a single server, omit -join.\
                     """);
         }
@@ -174,28 +178,12 @@ public final class SetupCommand {
                 options.servers().size() > 1
                         ? "On each of the other servers, run:"
                         : "To add a server, run this command on its host:",
-                options.forOtherNode(true, address).command(key));
+                options.forOtherNode(true, address).command());
         printStep(
                 terminal,
                 "On each client node, run:",
-                options.forOtherNode(false, address).command(key));
-        terminal.println("\nThese commands contain the gossip key. Keep it secret.");
-    }
-
-    private static void printTokenSteps(Terminal terminal, boolean isFirstServer) {
-        if (isFirstServer) {
-            printStep(
-                    terminal,
-                    "When all servers are running, create the first management token:",
-                    "registry acl bootstrap");
-        }
-        printStep(
-                terminal,
-                "Scheduled snapshots need a token. With the management token, run on each server:",
-                "export CONSUL_HTTP_TOKEN=SECRET_ID",
-                "token=$(registry acl token create -description=\"server $HOSTNAME\""
-                        + " -policy-name=global-management | awk '/^SecretID/ {print $2}')",
-                "registry acl set-agent-token agent \"$token\"");
+                options.forOtherNode(false, address).command());
+        printStep(terminal, "These commands prompt for the gossip key. Keep it secret:", key);
     }
 
     private static void printStep(Terminal terminal, String instruction, String... commands) {

@@ -1,8 +1,11 @@
 package registry.cli.terminal;
 
+import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
+import java.io.Console;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -109,6 +112,24 @@ public record Terminal(
 
     public String text(String argument) throws IOException {
         return new String(data(argument), StandardCharsets.UTF_8);
+    }
+
+    /**
+     * Returns the secret for an argument like {@link #text}, without surrounding whitespace. For
+     * {@code -}, reads only one line. On a terminal, prompts for that line and does not echo it.
+     */
+    public String secret(String argument, String prompt) throws IOException {
+        if (!argument.equals("-")) {
+            return text(argument).strip();
+        }
+        Console console = isOutTty ? System.console() : null;
+        if (console != null) {
+            char[] typed = console.readPassword("%s: ", prompt);
+            return typed == null ? "" : new String(typed).strip();
+        }
+        String line =
+                new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8)).readLine();
+        return line == null ? "" : line.strip();
     }
 
     /**

@@ -193,6 +193,27 @@ class AclCommandsTest {
     }
 
     @Test
+    void printsOnlySecretAndReadsItFromStandardInput() {
+        String token = "{\"AccessorID\":\"a\",\"SecretID\":\"s\"}";
+        line.on("PUT /v1/acl/bootstrap", 200, token)
+                .on("PUT /v1/acl/token", 200, token)
+                .on("PUT /v1/agent/token/dns", 200, "");
+
+        assertThat(line.run("acl", "bootstrap", "-secret-only").out()).isEqualTo("s\n");
+        assertThat(line.run("acl", "token", "create", "-policy-name=p", "-secret-only").out())
+                .isEqualTo("s\n");
+        line.runWith("s\n", "acl", "set-agent-token", "dns", "-");
+        assertThat(line.requests()).endsWith("PUT /v1/agent/token/dns {\"Token\":\"s\"}");
+    }
+
+    @Test
+    void keepsAgentTokenWhenStandardInputIsEmpty() {
+        assertThat(line.runWith("", "acl", "set-agent-token", "dns", "-").err())
+                .contains("is empty");
+        assertThat(line.requests()).isEmpty();
+    }
+
+    @Test
     void setsAgentToken() {
         line.on("PUT /v1/agent/token/agent", 200, "");
         assertThat(line.run("acl", "set-agent-token", "agent", "s").out())

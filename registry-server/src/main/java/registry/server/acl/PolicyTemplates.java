@@ -18,8 +18,8 @@ import registry.rpc.acl.Resource;
 import registry.rpc.acl.Rule;
 
 /**
- * The ACL rules of service identities, node identities and templated policies. The rules are taken
- * from Consul's documentation.
+ * The ACL rules of service identities, node identities and templated policies. The templates that
+ * Consul also has are taken from its documentation.
  */
 public final class PolicyTemplates {
     private static final Rule SERVICES = wildcardRule(Resource.SERVICE, AccessLevel.READ);
@@ -35,6 +35,14 @@ public final class PolicyTemplates {
             Map.of(
                     "builtin/dns",
                     List.of(NODES, SERVICES, wildcardRule(Resource.QUERY, AccessLevel.READ)),
+                    "builtin/registry-haproxy",
+                    List.of(
+                            NODES,
+                            SERVICES,
+                            haproxyReports(AccessLevel.WRITE),
+                            wildcardRule(Resource.SESSION, AccessLevel.WRITE)),
+                    "builtin/notifications",
+                    List.of(NODES, SERVICES, haproxyReports(AccessLevel.READ)),
                     "builtin/nomad-server",
                     List.of(
                             wildcardRule(Resource.ACL, AccessLevel.WRITE),
@@ -74,6 +82,8 @@ public final class PolicyTemplates {
                     case SERVICE -> "register a service and discover others";
                     case NODE -> "register a node";
                     case "builtin/dns" -> "answer DNS queries";
+                    case "builtin/registry-haproxy" -> "run registry-haproxy";
+                    case "builtin/notifications" -> "read the health summary";
                     case "builtin/nomad-server" -> "run a Nomad server";
                     default -> "run a Nomad client";
                 };
@@ -121,6 +131,10 @@ public final class PolicyTemplates {
 
     private static Rule wildcardRule(Resource resource, AccessLevel access) {
         return new Rule(resource, true, "", access);
+    }
+
+    private static Rule haproxyReports(AccessLevel access) {
+        return new Rule(Resource.KEY, true, "registry-haproxy/", access);
     }
 
     private static Rule writeRule(Resource resource, String name) {
