@@ -108,7 +108,7 @@ soak: test-programs build ## run the long randomized tests
 	@echo "SEED=$(SEED)"
 	@sh dev/earlier.sh target/earlier
 	@# The simulations run long enough for the C2 compiler to pay off.
-	@$(MVN) -pl registry-agent -am test -Dtest.compilerLevel=4 $(SOAK) $(TEST)
+	@$(MVN) -pl notification-tests -am test -Dtest.compilerLevel=4 $(SOAK) $(TEST)
 	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
 	@$(if $(T),:,$(FUZZ))
 
@@ -182,4 +182,4 @@ images-test: images ## run the container images and the Compose example
 	@DOCKER='$(DOCKER)' dev/images-test.sh
 
 clean: ## remove all build output
-	@rm -rf target $(addsuffix /target,$(MODULES) it-tests test-kit it-tests/interop it-tests/interop/java)
+	@rm -rf target $(addsuffix /target,$(MODULES) notification-tests it-tests test-kit it-tests/interop it-tests/interop/java)

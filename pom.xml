@@ -25,6 +25,7 @@
     <module>registry-agent</module>
     <module>registry-cli</module>
     <module>registry-haproxy</module>
+    <module>notification-tests</module>
     <module>it-tests</module>
     <module>test-kit</module>
   </modules>

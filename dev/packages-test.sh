@@ -96,6 +96,8 @@ follow() {
 # Runs the block $2 on the host $1. $3 is the last word of the block's opening line.
 run_block() {
     local text=$2 output=$work/$1/output
+    # Do not wait five minutes for the tutorial's notification.
+    text=${text//'handler_type = "http"'/$'handler_type = "http"\n  risk_delay = "30s"'}
     say "$1: ${text%%$'\n'*}"
     case $text in
         *-encrypt=-*) echo "$key" ;;

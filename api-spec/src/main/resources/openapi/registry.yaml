@@ -4592,6 +4592,16 @@ components:
         Dismissible: {type: boolean, description: 'Whether `PUT /v1/health/dismiss/{id}` can end the problem.'}
         Services: {type: array, items: {type: string}, description: Names of the affected services.}
         Causes: {type: array, items: {$ref: '#/components/schemas/HealthCause'}, description: 'The failing checks, up to a maximum of five.'}
+        Symptoms:
+          type: array
+          description: The outages and risks of the problem, on which notifications are based. Empty for planned work, such as maintenance. A symptom stays equal while it lasts, even if it moves to another problem.
+          items:
+            type: object
+            properties:
+              Subject: {type: string, enum: [servers, service, haproxy, node], description: Type of the affected component.}
+              Name: {type: string, description: Name of the service or node. May be empty.}
+              Part: {type: string, description: 'An opaque value that distinguishes the symptoms of one component, such as the instances of a service.'}
+              Outage: {type: boolean, description: 'True if clients are affected, and false for a risk.'}
     ServiceState:
       type: object
       description: The health of one service, as its clients experience it.

@@ -202,6 +202,8 @@ public record HealthSummary(
      * @param since when the problem started, or null if unknown
      * @param services the names of the affected services
      * @param causes the failing checks, as in {@link ServiceState#causes}
+     * @param symptoms the outages and risks of the problem. Empty for planned work, such as
+     *     maintenance.
      */
     public record Problem(
             String id,
@@ -215,93 +217,64 @@ public record HealthSummary(
             @Nullable Instant since,
             boolean dismissible,
             List<String> services,
-            List<Cause> causes) {
+            List<Cause> causes,
+            List<Symptom> symptoms) {
         /**
-         * Returns a problem without advice, start time, services or causes. Its ID consists of the
+         * Returns a risk without advice, start time, services or causes. Its ID consists of the
          * subject and the name, or is the kind if the name is empty.
          */
         public static Problem of(Kind kind, State state, String name, String title, String detail) {
             String id = name.isEmpty() ? kind.jsonValue() : kind.subject().jsonValue() + ":" + name;
             return new Problem(
-                    id,
-                    kind,
-                    kind.subject(),
-                    name,
-                    state,
-                    title,
-                    detail,
-                    List.of(),
-                    null,
-                    kind.isDismissible(),
-                    List.of(),
-                    List.of());
+                            id,
+                            kind,
+                            kind.subject(),
+                            name,
+                            state,
+                            title,
+                            detail,
+                            List.of(),
+                            null,
+                            kind.isDismissible(),
+                            List.of(),
+                            List.of(),
+                            List.of())
+                    .withId(id);
         }
 
+        /** Returns a copy with another ID, whose only symptom is a risk with that ID. */
         public Problem withId(String id) {
-            return new Problem(
-                    id,
-                    kind,
-                    subject,
-                    name,
-                    state,
-                    title,
-                    detail,
-                    advice,
-                    since,
-                    dismissible,
-                    services,
-                    causes);
+            return copy(
+                    id, advice, since, services, causes, List.of(Symptom.risk(subject, name, id)));
         }
 
         public Problem withAdvice(List<Advice> advice) {
-            return new Problem(
-                    id,
-                    kind,
-                    subject,
-                    name,
-                    state,
-                    title,
-                    detail,
-                    advice,
-                    since,
-                    dismissible,
-                    services,
-                    causes);
+            return copy(id, advice, since, services, causes, symptoms);
         }
 
         public Problem withSince(@Nullable Instant since) {
-            return new Problem(
-                    id,
-                    kind,
-                    subject,
-                    name,
-                    state,
-                    title,
-                    detail,
-                    advice,
-                    since,
-                    dismissible,
-                    services,
-                    causes);
+            return copy(id, advice, since, services, causes, symptoms);
         }
 
         public Problem withServices(List<String> services) {
-            return new Problem(
-                    id,
-                    kind,
-                    subject,
-                    name,
-                    state,
-                    title,
-                    detail,
-                    advice,
-                    since,
-                    dismissible,
-                    services,
-                    causes);
+            return copy(id, advice, since, services, causes, symptoms);
         }
 
         public Problem withCauses(List<Cause> causes) {
+            return copy(id, advice, since, services, causes, symptoms);
+        }
+
+        public Problem withSymptoms(List<Symptom> symptoms) {
+            return copy(id, advice, since, services, causes, symptoms);
+        }
+
+        private Problem copy(
+                String id,
+                List<Advice> advice,
+                @Nullable Instant since,
+                List<String> services,
+                List<Cause> causes,
+                List<Symptom> symptoms) {
             return new Problem(
                     id,
                     kind,
@@ -314,12 +287,31 @@ public record HealthSummary(
                     since,
                     dismissible,
                     services,
-                    causes);
+                    causes,
+                    symptoms);
         }
 
         /** Returns the title and the detail as one line. */
         public String describe() {
             return detail.isEmpty() ? title : title + ": " + detail;
+        }
+    }
+
+    /**
+     * One outage or risk. It stays equal for as long as it lasts, even if it moves to another
+     * problem.
+     *
+     * @param name the service or node, as in {@link Problem#name}
+     * @param part distinguishes the risks of one component, such as the instances of a service
+     * @param outage whether clients are affected
+     */
+    public record Symptom(Subject subject, String name, String part, boolean outage) {
+        public static Symptom outage(Subject subject, String name) {
+            return new Symptom(subject, name, "", true);
+        }
+
+        public static Symptom risk(Subject subject, String name, String part) {
+            return new Symptom(subject, name, part, false);
         }
     }
 

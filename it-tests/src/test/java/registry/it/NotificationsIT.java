@@ -118,7 +118,7 @@ final class NotificationsIT {
             awaitMessage("Cluster is healthy");
 
             put(second, "/v1/agent/check/fail/service:web", "");
-            awaitMessage("[DOWN] web is down");
+            awaitMessage("[DOWN] web is down (dc1)");
             put(second, "/v1/agent/check/pass/service:web", "");
             awaitMessage("[RESOLVED] web is down");
             runStandbyScript(second, token);

@@ -188,6 +188,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     new WatchRunner(
                                             api.address(),
                                             api.tls(),
+                                            config.node().datacenter(),
                                             storage.localStore,
                                             warning("notifications")));
             reloader =

@@ -46,6 +46,10 @@ final class Application {
             listener = opened;
             Thread.ofVirtual().start(() -> accept(opened));
         }
+        register();
+    }
+
+    void register() throws IOException, InterruptedException {
         if (!node.client().get("/v1/agent/service/" + service, Site.REQUEST_TIMEOUT).isOk()) {
             put(
                     "register",
@@ -66,6 +70,10 @@ final class Application {
 
     void deregister() throws IOException, InterruptedException {
         put("deregister/" + service, "");
+    }
+
+    void setMaintenance(boolean isEnabled) throws IOException, InterruptedException {
+        put("maintenance/" + service + "?enable=" + isEnabled, "");
     }
 
     void failEvery(int requestCount) {

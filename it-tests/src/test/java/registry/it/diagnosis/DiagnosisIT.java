@@ -1,5 +1,6 @@
 package registry.it.diagnosis;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -73,6 +74,7 @@ final class DiagnosisIT {
     void reportsOrderlyShutdownsAndFailingRequests(@TempDir Path directory) throws Exception {
         try (var _ = site = new Site(directory, 1)) {
             start();
+            checkRoutineWorkIsSilent();
             var faults =
                     new ArrayList<>(
                             List.of(
@@ -109,6 +111,36 @@ final class DiagnosisIT {
                 run(nextFaults(remaining));
             }
         }
+    }
+
+    /** Each step stays in effect until it has been checked, which stands for any duration. */
+    private void checkRoutineWorkIsSilent() throws Exception {
+        for (Application instance : site.web) {
+            instance.setMaintenance(true);
+            within(TIMEOUT).until(() -> summary().path("State").asText().equals("maintenance"));
+            instance.kill();
+            within(TIMEOUT).until(() -> get("/v1/health/state/critical").size() == 2);
+            assertThat(dueNotifications()).isEmpty();
+            instance.restore();
+            within(TIMEOUT).until(() -> get("/v1/health/state/critical").size() == 1);
+            instance.setMaintenance(false);
+            start();
+        }
+        var added = new Application("new", site.appHost, 9003);
+        added.register();
+        within(TIMEOUT).until(() -> !summary().path("Problems").isEmpty());
+        assertThat(dueNotifications())
+                .as("a first deployment is only a risk")
+                .containsExactly("degraded");
+        added.deregister();
+        start();
+    }
+
+    /** Returns the states that a health watch without delays reports. */
+    private List<String> dueNotifications() {
+        Launcher.Result watch = site.observer().cli("watch", "-type=health");
+        assertThat(watch.exit()).as(watch.all()).isZero();
+        return Json.tree(watch.out().getBytes(UTF_8)).findValuesAsText("To");
     }
 
     /** Draws the faults of a round. Every fault is drawn once before any is repeated. */
@@ -158,6 +190,7 @@ final class DiagnosisIT {
                     isTimed ? checkDiagnosisAtDeadline(round) : awaitDiagnosis(round);
             within(TIMEOUT).untilAsserted(this::assertViewsAgree);
             if (!isTimed) {
+                within(TIMEOUT).until(() -> !dueNotifications().isEmpty());
                 // A state is recorded only if it lasts, and this round did not wait for a deadline.
                 within(TIMEOUT)
                         .untilAsserted(() ->

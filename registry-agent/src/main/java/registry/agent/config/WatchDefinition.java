@@ -5,11 +5,13 @@ import static registry.agent.config.DefinitionValidator.rule;
 import static registry.agent.config.DefinitionValidator.skipRule;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import registry.api.json.GoDuration;
 
 /**
  * An entry of {@code watches} in a configuration file, with its parameters as they were written.
@@ -39,7 +41,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                     "service", Set.of("service", "tag", "passingonly", "filter"),
                     "checks", Set.of("service", "state", "filter"),
                     "event", Set.of("name"),
-                    "health", Set.of());
+                    "health", Set.of("risk_delay"));
 
     /** The name of the required parameter, for each watch type that has one. */
     private static final Map<String, String> REQUIRED =
@@ -82,6 +84,10 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                         "Cannot specify service and state"),
                 rule(!invalid.isEmpty(), "Invalid parameters: [" + String.join(" ", invalid) + "]"),
                 rule(
+                        riskDelay().isEmpty(),
+                        "risk_delay must be a duration of zero or more, such as \"5m\", but is "
+                                + parameters.path("risk_delay")),
+                rule(
                         parameters.has("args") && parameters.has("handler"),
                         "Only one watch handler allowed"),
                 rule(
@@ -89,6 +95,19 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                         "Handler type '" + handler + "' not recognized"),
                 rule(isHttp && url.isEmpty(), "Requires 'path' to be set: " + URL_REQUIRED),
                 skipRule(isHttp && !url.matches("https?://[^/?#\\s]+([/?#].*)?"), URL_REQUIRED));
+    }
+
+    /**
+     * Returns how long a risk must last before a health watch reports it, or empty if the value is
+     * invalid.
+     */
+    public Optional<Duration> riskDelay() {
+        try {
+            return Optional.of(GoDuration.parse(parameters.path("risk_delay").asText("5m")))
+                    .filter(delay -> !delay.isNegative());
+        } catch (IllegalArgumentException invalid) {
+            return Optional.empty();
+        }
     }
 
     /** Returns whether the watch has a script or HTTP handler. */

@@ -15,7 +15,8 @@ import registry.api.HealthSummary.State;
  *
  * @param text the changes as a chat message. Slack-compatible webhooks require the lowercase name.
  */
-record HealthNotification(@JsonProperty("text") String text, List<Change> changes) {
+record HealthNotification(
+        @JsonProperty("text") String text, String datacenter, List<Change> changes) {
     /** The size limit of the text, including separators. ntfy rejects more than 4096 bytes. */
     static final int MAX_TEXT_BYTES = 4000;
 
@@ -23,10 +24,11 @@ record HealthNotification(@JsonProperty("text") String text, List<Change> change
     private static final String ELLIPSIS = "...";
 
     /**
-     * A problem that started, ended or changed its severity.
+     * A problem that started, got worse or ended.
      *
      * @param from the previously delivered state, or {@code HEALTHY} if the problem started
-     * @param to the current state, or {@code HEALTHY} if the problem ended
+     * @param to {@code DOWN} for an outage, {@code DEGRADED} for a risk, {@code HEALTHY} after a
+     *     recovery, or {@code UNKNOWN} if the problem ended without one
      */
     record Change(
             String id,
@@ -36,24 +38,37 @@ record HealthNotification(@JsonProperty("text") String text, List<Change> change
             String detail,
             String advice,
             @Nullable String since) {
-        private String text() {
-            if (to == State.HEALTHY) {
-                return "[RESOLVED] " + title;
-            }
-            return Stream.of("[" + to + "] " + title, detail, advice)
+        private String text(String suffix) {
+            String label =
+                    switch (to) {
+                        case HEALTHY -> "RESOLVED";
+                        case UNKNOWN -> "CLOSED";
+                        default -> to.name();
+                    };
+            return Stream.of("[" + label + "] " + title + suffix, detail, advice)
                     .filter(line -> !line.isEmpty())
                     .collect(Collectors.joining("\n"));
         }
     }
 
-    /** Returns the notification for one or more changes. Each gets an equal share of the text. */
-    static HealthNotification of(List<Change> changes) {
+    /**
+     * Returns a notification whose changes share the text equally. Without changes, the text is the
+     * summary's headline.
+     */
+    static HealthNotification of(String datacenter, String headline, List<Change> changes) {
+        String suffix = datacenter.isEmpty() ? "" : " (" + ProblemText.escape(datacenter) + ")";
+        if (changes.isEmpty()) {
+            return new HealthNotification(
+                    truncate(ProblemText.escape(headline) + suffix, MAX_TEXT_BYTES),
+                    datacenter,
+                    changes);
+        }
         int share = MAX_TEXT_BYTES / changes.size() - SEPARATOR.length();
         String text =
                 changes.stream()
-                        .map(change -> truncate(change.text(), share))
+                        .map(change -> truncate(change.text(suffix), share))
                         .collect(Collectors.joining(SEPARATOR));
-        return new HealthNotification(text, changes);
+        return new HealthNotification(text, datacenter, changes);
     }
 
     private static String truncate(String text, int maxBytes) {

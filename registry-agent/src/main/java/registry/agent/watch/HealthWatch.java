@@ -3,13 +3,22 @@ package registry.agent.watch;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Optional;
+import java.util.List;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.WatchDefinition;
+import registry.agent.watch.HealthNotification.Change;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.common.client.UrlQuery;
+import registry.common.task.Clock;
 
 /**
  * A watch of the type {@code health}, which calls its handler when a problem in the health summary
@@ -24,8 +33,8 @@ public final class HealthWatch {
 
     static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
 
-    /** The number of consecutive polls that must show a change. They span at least 10 seconds. */
-    static final int CONFIRMING_POLLS = 6;
+    /** How long an outage must last. It hides elections, failovers and restarts of an agent. */
+    private static final Duration OUTAGE_DELAY = Duration.ofSeconds(10);
 
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
@@ -34,91 +43,162 @@ public final class HealthWatch {
         JsonNode summary() throws IOException, InterruptedException;
     }
 
-    private final Source source;
+    /** The datacenter that is watched. */
+    record Target(String datacenter, Source source, ProblemTracker.Inventory inventory) {}
+
+    private final Target target;
+    private final Duration riskDelay;
     private final WatchHandler handler;
     private final BiConsumer<IOException, Duration> errorListener;
+    private final Clock clock;
     private final WatchLoop.Sleeper sleeper;
     private boolean hasPollFailed;
 
     /**
      * Creates a watch.
      *
+     * @param localDatacenter the agent's datacenter, or an empty string if it is unknown
      * @param errorListener called with the error and the delay until the retry, after each handler
      *     failure and after the first of a series of failed queries
      */
     public HealthWatch(
             WatchDefinition definition,
             RegistryClient agent,
+            String localDatacenter,
             WatchHandler handler,
             BiConsumer<IOException, Duration> errorListener) {
-        this(source(WatchPlan.of(definition), agent), handler, errorListener, Thread::sleep);
+        this(
+                target(definition, agent, localDatacenter),
+                definition.riskDelay().orElseThrow(),
+                handler,
+                errorListener,
+                Clock.SYSTEM,
+                Thread::sleep);
     }
 
     HealthWatch(
-            Source source,
+            Target target,
+            Duration riskDelay,
             WatchHandler handler,
             BiConsumer<IOException, Duration> errorListener,
+            Clock clock,
             WatchLoop.Sleeper sleeper) {
-        this.source = source;
+        this.target = target;
+        this.riskDelay = riskDelay;
         this.handler = handler;
         this.errorListener = errorListener;
+        this.clock = clock;
         this.sleeper = sleeper;
     }
 
-    private static Source source(WatchPlan plan, RegistryClient agent) {
-        return () -> plan.result(agent.get(plan.target(), REQUEST_TIMEOUT));
+    private static Target target(
+            WatchDefinition definition, RegistryClient agent, String localDatacenter) {
+        WatchPlan plan = WatchPlan.of(definition);
+        String datacenter = definition.parameters().path("datacenter").asText("");
+        return new Target(
+                datacenter.isEmpty() ? localDatacenter : datacenter,
+                () -> plan.result(agent.get(plan.target(), REQUEST_TIMEOUT)),
+                symptom -> {
+                    var response =
+                            agent.get(registrationPath(symptom, datacenter), REQUEST_TIMEOUT);
+                    return response.status() / 100 != 4 && !plan.result(response).isEmpty();
+                });
     }
 
-    /** Polls once and calls the handler with the current problems, however recent they are. */
+    private static String registrationPath(Symptom symptom, String datacenter) {
+        var query =
+                new UrlQuery()
+                        .addIfNotEmpty("dc", datacenter)
+                        .addIf(symptom.subject() == Subject.HAPROXY, "keys", "");
+        String path =
+                switch (symptom.subject()) {
+                    case SERVICE -> UrlQuery.path("/v1/catalog/service/", symptom.name());
+                    case NODE, SERVERS -> UrlQuery.path("/v1/catalog/node/", symptom.name());
+                    case HAPROXY -> UrlQuery.path("/v1/kv/registry-haproxy/", symptom.name() + "/");
+                };
+        return path + query.encoded();
+    }
+
+    /**
+     * Polls once and calls the handler with the current outages and risks, however recent they are.
+     */
     public void runOnce() throws IOException, InterruptedException {
-        var tracker = new ProblemTracker(1, null);
-        tracker.observe(source.summary());
-        handler.handle(0, Json.mapper().valueToTree(tracker.due().orElseThrow()));
+        var tracker = new ProblemTracker(Duration.ZERO, Duration.ZERO, null, 0);
+        JsonNode summary = target.source().summary();
+        tracker.observe(summary, 0);
+        deliver(summary, tracker.due(target.inventory()));
     }
 
     /**
      * Runs the watch on the calling thread until the handler returns false or the thread is
-     * interrupted.
+     * interrupted. A new watch always sends a first message, to show that the handler works.
      *
      * @param saved the state that an earlier run stored, or null if the watch is new
-     * @param save the callback that persists the state after each delivery
+     * @param save the callback that persists the state when it changes
      */
     public void run(@Nullable String saved, Consumer<String> save) throws InterruptedException {
-        var tracker = new ProblemTracker(CONFIRMING_POLLS, saved);
+        JsonNode summary = poll();
+        long now = clock.nanos();
+        var tracker = new ProblemTracker(OUTAGE_DELAY, riskDelay, saved, now);
+        boolean isNew = saved == null;
+        long nextDelivery = now + (isNew ? OUTAGE_DELAY.toNanos() : 0);
         int failures = 0;
         while (true) {
-            poll(tracker);
-            Duration delay = POLL_INTERVAL;
-            Optional<HealthNotification> due = tracker.due();
+            tracker.observe(summary, now);
             try {
-                if (due.isPresent()) {
-                    if (!handler.handle(0, Json.mapper().valueToTree(due.get()))) {
+                if (now - nextDelivery >= 0) {
+                    List<Change> changes = tracker.due(target.inventory());
+                    if ((isNew || !changes.isEmpty()) && !deliver(summary, changes)) {
                         return;
                     }
-                    save.accept(tracker.markDelivered(due.get()));
+                    tracker.markDelivered(changes);
+                    isNew = false;
+                    failures = 0;
                 }
-                failures = 0;
             } catch (IOException e) {
                 checkInterrupted();
-                delay = WatchLoop.retryDelay(++failures);
+                Duration delay = WatchLoop.retryDelay(++failures);
+                nextDelivery = clock.nanos() + delay.toNanos();
                 errorListener.accept(
                         new IOException("handler failed: " + e.getMessage(), e), delay);
             }
-            sleeper.sleep(delay);
+            String state = tracker.state();
+            if (!isNew && !state.equals(saved)) {
+                save.accept(state);
+                saved = state;
+            }
+            sleeper.sleep(POLL_INTERVAL);
+            summary = poll();
+            now = clock.nanos();
         }
     }
 
-    private void poll(ProblemTracker tracker) throws InterruptedException {
+    private boolean deliver(JsonNode summary, List<Change> changes)
+            throws IOException, InterruptedException {
+        var notification =
+                HealthNotification.of(
+                        target.datacenter(), summary.path("Message").asText(), changes);
+        return handler.handle(0, Json.mapper().valueToTree(notification));
+    }
+
+    /** Returns the summary. A failed query becomes a summary without a leader. */
+    private JsonNode poll() throws InterruptedException {
         try {
-            tracker.observe(source.summary());
+            JsonNode summary = target.source().summary();
             hasPollFailed = false;
+            return summary;
         } catch (IOException e) {
             checkInterrupted();
-            tracker.observeFailure(String.valueOf(e.getMessage()));
             if (!hasPollFailed) {
                 errorListener.accept(e, POLL_INTERVAL);
             }
             hasPollFailed = true;
+            String title = "The health of the cluster cannot be read";
+            Problem problem =
+                    Problem.of(
+                            Kind.NO_LEADER, State.DOWN, "", title, String.valueOf(e.getMessage()));
+            return Json.mapper()
+                    .valueToTree(Map.of("Message", title, "Problems", List.of(problem)));
         }
     }
 

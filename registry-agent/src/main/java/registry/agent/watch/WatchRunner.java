@@ -41,6 +41,7 @@ public final class WatchRunner implements AutoCloseable {
 
     private final URI agent;
     private final ClientTls tls;
+    private final String datacenter;
     private final WatchStore store;
     private final Consumer<String> warning;
 
@@ -60,10 +61,16 @@ public final class WatchRunner implements AutoCloseable {
      *     and otherwise an empty string. The message contains nothing from the handler's
      *     configuration or output.
      */
-    public WatchRunner(URI agent, ClientTls tls, WatchStore store, Consumer<String> warning) {
+    public WatchRunner(
+            URI agent,
+            ClientTls tls,
+            String datacenter,
+            WatchStore store,
+            Consumer<String> warning) {
         this.warning = warning;
         this.agent = agent;
         this.tls = tls;
+        this.datacenter = datacenter;
         this.store = store;
     }
 
@@ -121,7 +128,12 @@ public final class WatchRunner implements AutoCloseable {
         try (var client = RegistryClient.shortLived(agent, headers, tls)) {
             WatchHandler handler = handler(definition);
             if (definition.type().equals(HealthWatch.TYPE)) {
-                new HealthWatch(definition, client, reportingFailures(handler), errorListener)
+                new HealthWatch(
+                                definition,
+                                client,
+                                datacenter,
+                                reportingFailures(handler),
+                                errorListener)
                         .run(saved, save);
                 return;
             }

@@ -57,7 +57,7 @@ class WatchRunnerTest {
     @BeforeEach
     void start() throws IOException {
         agent = new FakeAgent();
-        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store, _ -> {});
+        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
     }
 
     @AfterEach
@@ -134,7 +134,7 @@ class WatchRunnerTest {
         await().untilAsserted(() -> assertThat(text("a") + text("b")).isEqualTo("1\n{}\n1\n{}\n"));
         await().until(() -> agent.requests().size() == 4);
         watchRunner.close();
-        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store, _ -> {});
+        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
         watchRunner.reload(List.of(appending("a"), appending("c")));
         await().untilAsserted(() -> assertThat(text("c")).isEqualTo("1\n{}\n"));
         watchRunner.reload(List.of(appending("a"), appending("b"), appending("c")));
@@ -159,7 +159,7 @@ class WatchRunnerTest {
                 assertThat(unanswered.getInputStream().readNBytes(4)).asString().isEqualTo("POST");
                 watchRunner.close();
             }
-            watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store, _ -> {});
+            watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
             watchRunner.reload(List.of(definition));
             try (Socket repeated = hook.accept()) {
                 assertThat(repeated.getInputStream().readNBytes(4)).asString().isEqualTo("POST");

@@ -40,8 +40,11 @@ public final class WatchCommand {
         boolean isHealth = watch.type().equals(HealthWatch.TYPE);
         // Fail if the agent is unreachable at startup. Later failures are retried. A health watch
         // probes an endpoint that needs no ACL permission.
-        agent.getJson(
-                "Error querying Consul agent", isHealth ? "/v1/agent/members" : "/v1/agent/self");
+        JsonNode probe =
+                agent.getJson(
+                        "Error querying Consul agent",
+                        isHealth ? "/v1/agent/members" : "/v1/agent/self");
+        String datacenter = probe.at("/0/Tags/dc").asText();
         RegistryClient client = agent.client();
         BiConsumer<IOException, Duration> errorListener =
                 (e, retry) ->
@@ -58,9 +61,10 @@ public final class WatchCommand {
                 WatchHandler reporting = reportingFailures(handler, flags, terminal);
                 new WatchLoop(watch, !hasCommand, client, reporting, errorListener).run();
             } else if (hasCommand) {
-                new HealthWatch(watch, client, handler, errorListener).run(null, _ -> {});
+                new HealthWatch(watch, client, datacenter, handler, errorListener)
+                        .run(null, _ -> {});
             } else {
-                new HealthWatch(watch, client, handler, errorListener).runOnce();
+                new HealthWatch(watch, client, datacenter, handler, errorListener).runOnce();
             }
         } catch (IOException e) {
             throw new CommandException(String.valueOf(e.getMessage()));
@@ -70,9 +74,17 @@ public final class WatchCommand {
     private static ObjectNode parameters(Flags flags) {
         ObjectNode parameters = JsonNodeFactory.instance.objectNode();
         for (String name :
-                List.of("key", "prefix", "service", "state", "datacenter", "name", "filter")) {
+                List.of(
+                        "key",
+                        "prefix",
+                        "service",
+                        "state",
+                        "datacenter",
+                        "name",
+                        "filter",
+                        "risk-delay")) {
             if (!flags.get(name).isEmpty()) {
-                parameters.put(name, flags.get(name));
+                parameters.put(name.replace('-', '_'), flags.get(name));
             }
         }
         if (flags.isGiven("tag")) {

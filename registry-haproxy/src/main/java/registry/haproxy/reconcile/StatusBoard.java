@@ -22,6 +22,7 @@ import registry.haproxy.config.ControllerConfig.FrontendConfig;
 import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.ErrorRateTracker;
+import registry.haproxy.runtime.FailureWindow;
 import registry.haproxy.runtime.Slot;
 
 /**
@@ -114,7 +115,8 @@ public final class StatusBoard {
         for (View view : pass.services()) {
             ServiceConfig service = view.service();
             ObjectNode row = of(view, pass.slots(service.key()), errorRates);
-            row.set("routes", routes(config, service));
+            ArrayNode routes = routes(config, service);
+            row.put("routed", !routes.isEmpty()).set("routes", routes);
             ServiceConfig last = service;
             while (last.standby() != null && !hasServerUp(pass.slots(last.standby()))) {
                 last = Objects.requireNonNull(byKey.get(last.standby()));
@@ -127,6 +129,11 @@ public final class StatusBoard {
         latest = state.deepCopy();
 
         return true;
+    }
+
+    /** Reads the report that was saved last, possibly by an earlier process. */
+    JsonNode saved() throws IOException {
+        return read(file.resolveSibling(""));
     }
 
     /** Writes the latest report to the data directory. */
@@ -191,8 +198,9 @@ public final class StatusBoard {
         if (!view.unresolved().isEmpty()) {
             row.set("unresolvedHosts", Json.mapper().valueToTree(view.unresolved()));
         }
-        row.put("failedPercent", errorRates.failedPercent(service.key()));
-        row.put("failingSince", Objects.toString(errorRates.failingSince(service.key()), null));
+        row.put("published", service.key().contains(":"));
+        FailureWindow requests = errorRates.of(service.key());
+        requests.writeTo(row);
         ArrayNode failingServers = row.putArray("failingServers");
         ArrayNode differences = row.putArray("differences");
         ArrayNode servers = row.putArray("servers");
@@ -226,6 +234,7 @@ public final class StatusBoard {
         view.skipped()
                 .forEach(skipped ->
                         add(differences, skipped.name(), "", "skipped", skipped.reason()));
+        requests.setServers(row);
         return row;
     }
 

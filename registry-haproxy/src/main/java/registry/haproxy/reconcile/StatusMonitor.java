@@ -1,6 +1,8 @@
 package registry.haproxy.reconcile;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.DateTimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -64,6 +66,11 @@ final class StatusMonitor implements AutoCloseable {
         this.clock = clock;
         this.forceReload = forceReload;
         this.loop = new Loop("status-monitor", clock, this::step);
+        try {
+            errorRates.restore(board.saved(), clock.nanos());
+        } catch (IOException | UncheckedIOException | DateTimeException e) {
+            LOG.warn("failed to read the last status report: error=\"{}\"", e.getMessage());
+        }
     }
 
     /** Records the result of a pass. The first call starts the loop. */

@@ -88,12 +88,12 @@ class StatusBoardTest {
     @CsvSource({"9, 0", "10, 1", "49, 1", "87, 5", "199, 10", "1000, 100"})
     void roundsFailureRateDownAndKeepsItsStartTime(int failures, int percent) throws IOException {
         sampleCounters(0, "web,BACKEND,0,0,0");
-        sampleCounters(4, "web,BACKEND,1000,1000," + failures);
-        sampleCounters(5, "web,BACKEND,1000,1000," + failures);
+        sampleCounters(4, "web,BACKEND,1000,1000,%d,%d".formatted(failures, 1000 - failures));
+        sampleCounters(5, "web,BACKEND,1000,1000,%d,%d".formatted(failures, 1000 - failures));
 
-        assertThat(errorRates.failedPercent("web")).isEqualTo(percent);
-        assertThat(errorRates.failingSince("web"))
-                .isEqualTo(percent > 0 ? Instant.ofEpochSecond(4) : null);
+        assertThat(web().path("failedPercent").asInt()).isEqualTo(percent);
+        assertThat(web().path("failingSince").textValue())
+                .isEqualTo(percent > 0 ? Instant.ofEpochSecond(4).toString() : null);
     }
 
     @Test
@@ -141,27 +141,52 @@ class StatusBoardTest {
         // 100 requests time out while 100 new ones succeed.
         sampleCounters(5, "web,BACKEND,200,200,100,100");
 
-        assertThat(errorRates.failedPercent("web")).isEqualTo(50);
+        assertThat(web().path("failedPercent").asInt()).isEqualTo(50);
     }
 
     @Test
     void countsFailedRequestsEvenWhenChecksPass() throws IOException {
         List<Slot> slots = List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 0, 2, 6));
-        // Both servers respond at first. Then the first returns errors and the second stops
-        // responding.
-        sampleCounters(0, "web,srv1,50,50,0 web,srv2,50,50,0 web,BACKEND,100,100,0");
-        assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
-        sampleCounters(4, "web,srv1,70,70,20 web,srv2,70,50,0 web,BACKEND,140,120,20");
+        // The first server returns errors, and the second has not responded yet.
+        sampleCounters(0, "web,srv1,0,0,0 web,srv2,0,0,0 web,BACKEND,0,0,0");
+        sampleCounters(4, "web,srv1,20,20,10,10 web,srv2,20,0,0 web,BACKEND,40,20,10,10");
+        // A reload resets the counters, and no further request arrives.
+        sampleCounters(600, "web,srv1,0,0,0 web,srv2,0,0,0 web,BACKEND,0,0,0");
+
         JsonNode web = report(config(1), 2, slots).at("/services/0");
         assertThat(web.path("failedPercent").asInt()).isEqualTo(50);
         assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\"]");
-        sampleCounters(10, "web,srv1,90,90,40 web,srv2,90,50,0 web,BACKEND,180,140,40");
-        web = report(config(1), 2, slots).at("/services/0");
-        assertThat(web.path("failedPercent").asInt()).isEqualTo(100);
-        assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\",\"n2/web\"]");
-        // A reload resets the counters.
-        sampleCounters(11, "web,srv1,1,1,0 web,srv2,1,1,0 web,BACKEND,2,2,0");
-        assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, outage", "2, none"})
+    void restoredOutageEndsWithoutRequestsOnlyIfServerIsReplaced(int server, String impact)
+            throws IOException {
+        ObjectNode saved = report(config(1), 2, List.of(slot(1, 1, 0, 2, 6)));
+        saved.withObject("/services/0")
+                .put("failureImpact", "outage")
+                .put("failedPercent", 100)
+                .put("failingSince", Instant.EPOCH.toString());
+        errorRates.restore(saved, 0);
+        report(config(1), 2, List.of(slot(1, server, 0, 2, 6)));
+        sampleCounters(600, "web,BACKEND,9,9,9");
+
+        assertThat(web().path("failureImpact").asText()).isEqualTo(impact);
+    }
+
+    @Test
+    void tcpConnectionThatFailsLaterIsNotASuccess() throws IOException {
+        for (int second = 0; second <= 30; second++) {
+            String reply =
+                    "# pxname,svname,stot,econ\nweb,BACKEND,%d,%d"
+                            .formatted((second + 3) / 6, second / 6);
+            errorRates.sample(_ -> reply, SECONDS.toNanos(second), Instant.EPOCH);
+        }
+        assertThat(web().path("failureImpact").asText()).isEqualTo("outage");
+    }
+
+    private JsonNode web() {
+        return report(config(1), 0, List.of()).at("/services/0");
     }
 
     /**

@@ -8,6 +8,8 @@ import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -62,7 +64,8 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
                                     "",
                                     "This agent cannot reach a leader",
                                     reason)
-                            .withId("servers");
+                            .withId("servers")
+                            .withSymptoms(List.of(Symptom.outage(Subject.SERVERS, "")));
             byte[] json =
                     Json.write(
                             new HealthSummary(

@@ -12,6 +12,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -49,13 +50,20 @@ final class CheckEvaluator {
      *
      * @param conditions the severity of each instance's worst check
      * @param failures in the order of {@link ServiceState#causes}
+     * @param unhealthy the instances that are not healthy, each as {@code NODE/ID}
+     * @param failed those of them that are not in maintenance and fail because of their own checks
+     * @param hasOnlyCriticalInstances whether each instance has a critical check that was
+     *     registered together with it
      */
     record Result(
             String name,
             HealthSummary.State state,
             List<CheckSeverity> conditions,
             @Nullable Instant since,
-            List<Failure> failures) {}
+            List<Failure> failures,
+            Set<String> unhealthy,
+            List<String> failed,
+            boolean hasOnlyCriticalInstances) {}
 
     private final State state;
     private final HistoryIndex history;
@@ -71,6 +79,10 @@ final class CheckEvaluator {
     boolean isUnreachable(String node) {
         HealthCheck serfHealth = CatalogTable.check(state, node, HealthCheck.SERF_HEALTH);
         return serfHealth != null && condition(serfHealth) == CheckSeverity.UNREACHABLE;
+    }
+
+    boolean isInMaintenance(String node) {
+        return CatalogTable.check(state, node, HealthCheck.NODE_MAINTENANCE) != null;
     }
 
     CheckSeverity condition(HealthCheck check) {
@@ -105,6 +117,8 @@ final class CheckEvaluator {
         Map<HealthCheck, List<String>> causes = new HashMap<>();
         List<CheckSeverity> conditions = new ArrayList<>();
         Map<Instance, List<HealthCheck>> checksByInstance = new IdentityHashMap<>();
+        Set<String> unhealthy = new HashSet<>();
+        List<String> failed = new ArrayList<>();
         for (Instance instance : instances) {
             // A failing node check often explains the other failures. List node checks first, so
             // that they are preferred over service checks of the same severity.
@@ -116,11 +130,31 @@ final class CheckEvaluator {
             if (worst != null) {
                 HealthCheck cause = originalCause(worst, checks);
                 causes.computeIfAbsent(cause, _ -> new ArrayList<>()).add(instance.service().id());
+                String instanceName = cause.node() + "/" + instance.service().id();
+                unhealthy.add(instanceName);
+                if (!cause.serviceId().isEmpty()
+                        && checks.stream().noneMatch(HealthCheck::isMaintenance)) {
+                    failed.add(instanceName);
+                }
             }
         }
         HealthSummary.State health = serviceState(conditions);
         return new Result(
-                name, health, conditions, problemStart(health, checksByInstance), rank(causes));
+                name,
+                health,
+                conditions,
+                problemStart(health, checksByInstance),
+                rank(causes),
+                unhealthy,
+                failed,
+                instances.stream().allMatch(this::hasCriticalInitialCheck));
+    }
+
+    private boolean hasCriticalInitialCheck(Instance instance) {
+        return CatalogTable.instanceChecks(state, instance).stream()
+                .anyMatch(check ->
+                        check.status().equals(HealthCheck.CRITICAL)
+                                && check.createIndex() == instance.service().createIndex());
     }
 
     /**

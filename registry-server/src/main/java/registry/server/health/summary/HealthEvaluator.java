@@ -27,6 +27,8 @@ import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.server.catalog.CatalogTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -136,6 +138,7 @@ final class HealthEvaluator {
                     && balancer.status() != LoadBalancer.Status.REPORTING) {
                 NodeImpact impact = impactOn(balancer.node(), impacts);
                 impact.haproxy.add(problem);
+                impact.symptoms.addAll(problem.symptoms());
                 problem.services().stream()
                         .map(name -> services.get(Keys.fold(name)))
                         .filter(Objects::nonNull)
@@ -163,6 +166,7 @@ final class HealthEvaluator {
         impacts.values()
                 .forEach(impact -> nodeProblem(impact, hasServersProblem).ifPresent(problems::add));
         services.values().forEach(service -> ownProblem(service).ifPresent(problems::add));
+        problems.replaceAll(this::withoutPlannedRisks);
         problems.sort(
                 Comparator.comparing(Problem::state)
                         .thenComparing(Problem::subject)
@@ -190,6 +194,19 @@ final class HealthEvaluator {
                 totals(),
                 problems,
                 states);
+    }
+
+    /** Removes the risks of nodes that are in maintenance, except for failed voters. */
+    private Problem withoutPlannedRisks(Problem problem) {
+        return problem.withSymptoms(
+                problem.symptoms().stream()
+                        .filter(each ->
+                                each.outage()
+                                        || each.subject() == Subject.SERVICE
+                                        || !checks.isInMaintenance(each.name())
+                                        || servers.unavailable().containsKey(each.name()))
+                        .distinct()
+                        .toList());
     }
 
     private HealthSummary.Totals totals() {
@@ -222,7 +239,7 @@ final class HealthEvaluator {
             return Optional.empty();
         }
         ServiceState health = kind == Kind.CHECKS_FAILING ? service.byChecks() : service.health();
-        // The checks of an unreachable node cannot be repeated, and the node has its own advice.
+        // An unreachable node has its own advice.
         List<Advice> advice =
                 service.failures().stream()
                         .filter(each ->
@@ -235,24 +252,43 @@ final class HealthEvaluator {
                         .withAdvice(advice)
                         .withSince(health.since())
                         .withServices(List.of(health.name()))
-                        .withCauses(health.causes()));
+                        .withCauses(health.causes())
+                        .withSymptoms(service.symptoms()));
     }
 
     private @Nullable Problem problemOf(LoadBalancer balancer) {
         if (balancer.status() == LoadBalancer.Status.RESUMING) {
             return null;
         } else if (balancer.isServing()) {
-            return balancer.findProblem(this::isExplained, observed.now()).orElse(null);
+            return balancer.findProblem(this::isExplained, observed.now())
+                    .map(problem -> problem.withSymptoms(reportedSymptoms(balancer)))
+                    .orElse(null);
         }
         List<HaproxyBackend> unserved = balancers.unservedBackends(balancer);
         boolean isRetired =
-                balancer.status() != LoadBalancer.Status.REPORTING
+                balancer.status() == LoadBalancer.Status.STOPPED
                         && (balancer.report().stopped()
                                 || history.removalOf(balancer.node()) != null);
         if (isRetired && unserved.isEmpty()) {
             return null;
         }
-        return balancer.outage()
+        Problem problem = balancer.outage();
+        List<Symptom> symptoms = new ArrayList<>(problem.symptoms());
+        if (balancer.status() == LoadBalancer.Status.SILENT) {
+            symptoms.addAll(balancer.symptoms(observed.now()));
+        } else {
+            for (HaproxyBackend backend : unserved) {
+                String key = Keys.fold(backend.service());
+                if (!backend.isLocal()) {
+                    symptoms.add(balancer.symptom(backend.displayName(), backend.routed()));
+                } else if (services.containsKey(key)
+                        && balancers.routesTo(key).stream()
+                                .noneMatch(LoadBalancers.Route::isInEffect)) {
+                    symptoms.add(Symptom.outage(Subject.SERVICE, key));
+                }
+            }
+        }
+        return problem.withSymptoms(symptoms)
                 .withServices(
                         unserved.stream()
                                 .filter(HaproxyBackend::isLocal)
@@ -261,9 +297,26 @@ final class HealthEvaluator {
                                 .toList());
     }
 
-    private boolean isExplained(String name) {
-        ServiceEvaluator.Service service = services.get(Keys.fold(name));
-        return service == null || service.health().state() != HEALTHY;
+    /** Includes the instances that only HAProxy finds down, unless their service has a problem. */
+    private List<Symptom> reportedSymptoms(LoadBalancer balancer) {
+        List<Symptom> symptoms = balancer.symptoms(observed.now());
+        for (HaproxyBackend backend : balancer.report().services()) {
+            ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
+            if (backend.isLocal() && service != null && service.kind() == null) {
+                service.symptoms().stream()
+                        .filter(each -> backend.downServers().contains(each.part()))
+                        .forEach(symptoms::add);
+            }
+        }
+        return symptoms;
+    }
+
+    private boolean isExplained(HaproxyBackend backend) {
+        ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
+        return service == null
+                || service.kind() != null
+                || service.health().state() != HEALTHY
+                        && service.unhealthy().containsAll(backend.downServers());
     }
 
     /** The services and HAProxy problems that one failed or departed node explains. */
@@ -271,6 +324,7 @@ final class HealthEvaluator {
         final String node;
         final Map<String, ServiceState> services = new TreeMap<>();
         final List<Problem> haproxy = new ArrayList<>();
+        final List<Symptom> symptoms = new ArrayList<>();
 
         NodeImpact(String node) {
             this.node = node;
@@ -278,6 +332,15 @@ final class HealthEvaluator {
 
         void add(ServiceState service) {
             services.put(service.name(), service);
+        }
+
+        void add(ServiceEvaluator.Service service) {
+            add(service.byChecks());
+            boolean hasDeparted = !service.departedNode().isEmpty();
+            service.symptoms().stream()
+                    .filter(each ->
+                            hasDeparted || each.outage() && service.byChecks().state() == DOWN)
+                    .forEach(symptoms::add);
         }
 
         boolean isEmpty() {
@@ -293,12 +356,11 @@ final class HealthEvaluator {
         Map<String, NodeImpact> impacts = new TreeMap<>();
         for (ServiceEvaluator.Service service : services.values()) {
             if (!service.departedNode().isEmpty()) {
-                impactOn(service.departedNode(), impacts).add(service.byChecks());
+                impactOn(service.departedNode(), impacts).add(service);
             }
             service.failures().stream()
                     .filter(CheckEvaluator.Failure::isOfNode)
-                    .forEach(failure ->
-                            impactOn(failure.check().node(), impacts).add(service.byChecks()));
+                    .forEach(failure -> impactOn(failure.check().node(), impacts).add(service));
         }
         return impacts;
     }
@@ -342,7 +404,12 @@ final class HealthEvaluator {
                                                 ? unreachableSince(worst)
                                                 : worst.since())
                                 .withCauses(List.of(checks.cause(worst, List.of())));
-        return Optional.of(problem.withServices(List.copyOf(impact.services.keySet())));
+        if (worst != null && condition != CheckSeverity.MAINTENANCE) {
+            impact.symptoms.add(Symptom.risk(Subject.NODE, impact.node, worst.checkId()));
+        }
+        return Optional.of(
+                problem.withSymptoms(impact.symptoms)
+                        .withServices(List.copyOf(impact.services.keySet())));
     }
 
     private static Problem departure(NodeImpact impact, HealthSummary.State health, String detail) {

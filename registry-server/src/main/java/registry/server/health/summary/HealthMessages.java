@@ -15,7 +15,6 @@ import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.Subject;
-import registry.common.client.UrlQuery;
 
 /** The phrases of the health summary, which the web UI, the CLI and the log all show. */
 final class HealthMessages {
@@ -107,12 +106,23 @@ final class HealthMessages {
                 + " requests through HAProxy";
     }
 
+    /**
+     * Returns a phrase such as " in backend primary", or "" if it would repeat the service's name.
+     */
+    static String inBackend(HaproxyBackend backend) {
+        return backend.key().isEmpty() || backend.key().equals(backend.service())
+                ? ""
+                : " in backend " + backend.key();
+    }
+
     static String failingRequests(String haproxyNode, HaproxyBackend backend) {
         List<String> servers = backend.failingServers();
-        return "%s on %s are failing%s"
+        return "%s on %s are failing%s%s%s"
                 .formatted(
                         failureRate(backend),
                         haproxyNode,
+                        inBackend(backend),
+                        backend.failureCause().isEmpty() ? "" : ": " + backend.failureCause(),
                         servers.isEmpty() ? "" : " (affected servers: " + joinNames(servers) + ")");
     }
 
@@ -171,8 +181,8 @@ final class HealthMessages {
     }
 
     /**
-     * Returns the suggested steps for a failing check. A TTL check, for example, has none. The
-     * commands take their ACL token from {@code CONSUL_HTTP_TOKEN}.
+     * Returns the suggested steps for a failing check. Most checks have none. The commands take
+     * their ACL token from {@code CONSUL_HTTP_TOKEN}.
      */
     static List<Advice> advice(HealthCheck check) {
         String id = check.checkId();
@@ -191,16 +201,7 @@ final class HealthMessages {
                             "To end maintenance, run on " + check.node(),
                             "registry maint -disable" + serviceFlag));
         }
-        if (check.interval().isEmpty()) {
-            return List.of();
-        }
-        // curl omits a header with an empty value, so the command also works without a token.
-        String url = "http://127.0.0.1:8500" + UrlQuery.path("/v1/agent/check/run/", id);
-        return List.of(
-                new Advice(
-                        "To repeat the check now, run on " + check.node(),
-                        "curl -X PUT -H \"X-Consul-Token: $CONSUL_HTTP_TOKEN\" "
-                                + shellQuote(url)));
+        return List.of();
     }
 
     /** Quotes an argument for a POSIX shell if it contains special characters. */

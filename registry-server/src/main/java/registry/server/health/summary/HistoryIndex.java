@@ -29,19 +29,31 @@ final class HistoryIndex {
     private final Map<String, HealthChange> states = new TreeMap<>();
     private final Map<String, HealthChange> registrations = new HashMap<>();
     private final Map<String, HealthChange> memberships = new HashMap<>();
+    private final Map<String, HealthChange> presentStates = new HashMap<>();
+    private final Map<String, HealthChange> losses = new HashMap<>();
 
     HistoryIndex(State state, Instant now) {
         Instant flapStart = now.minus(FLAP_WINDOW);
         for (HealthChange change : state.table(HealthHistoryTable.CHANGES).rows().values()) {
             switch (change.checkId()) {
                 case "" -> registrations.put(Keys.fold(change.serviceName()), change);
-                case HealthChange.SERVICE_STATE ->
-                        states.put(Keys.fold(change.serviceName()), change);
+                case HealthChange.SERVICE_STATE -> addState(change);
                 case HealthChange.LEADER_ELECTION -> elections.add(change);
                 default -> addCheckChange(change, flapStart);
             }
+            if (change.from().equals(HealthCheck.PASSING)
+                    || change.from().equals(HealthCheck.WARNING)) {
+                losses.put(Keys.fold(change.serviceName()), change);
+            }
         }
         flappingChanges.values().removeIf(each -> each.size() <= MAX_STABLE_CHANGES);
+    }
+
+    private void addState(HealthChange change) {
+        states.put(Keys.fold(change.serviceName()), change);
+        if (!change.to().isEmpty()) {
+            presentStates.put(Keys.fold(change.serviceName()), change);
+        }
     }
 
     private void addCheckChange(HealthChange change, Instant flapStart) {
@@ -81,6 +93,18 @@ final class HistoryIndex {
 
     @Nullable HealthChange state(String service) {
         return states.get(Keys.fold(service));
+    }
+
+    /**
+     * Returns the latest recorded state, ignoring entries that only say that the service is gone.
+     */
+    @Nullable HealthChange presentState(String service) {
+        return presentStates.get(Keys.fold(service));
+    }
+
+    /** Returns the latest removal of an instance, or change of a check that was not critical. */
+    @Nullable HealthChange lastLoss(String service) {
+        return losses.get(Keys.fold(service));
     }
 
     /** Returns the latest registration or deregistration of each service. */

@@ -17,6 +17,8 @@ import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.api.KvPair;
 
 /**
@@ -87,9 +89,9 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     /**
      * Returns the most important problem in a current report, or empty if there is none.
      *
-     * @param isExplained whether another problem already covers a local service
+     * @param isExplained whether another problem already covers the differences of a local backend
      */
-    Optional<Problem> findProblem(Predicate<String> isExplained, Instant now) {
+    Optional<Problem> findProblem(Predicate<HaproxyBackend> isExplained, Instant now) {
         List<HaproxyBackend> unavailable = new ArrayList<>();
         List<HaproxyBackend> failing = new ArrayList<>();
         List<HaproxyBackend> differing = new ArrayList<>();
@@ -99,8 +101,9 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
             } else if (!backend.isLocal() && backend.failedPercent() > 0) {
                 failing.add(backend);
             } else if ((backend.stale() || !backend.differences().isEmpty())
-                    && backend.backup().isEmpty()
-                    && !(backend.isLocal() && isExplained.test(backend.service()))) {
+                    && (backend.isLocal()
+                            ? !isExplained.test(backend)
+                            : backend.backup().isEmpty())) {
                 differing.add(backend);
             }
         }
@@ -160,11 +163,49 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     }
 
     private static HealthSummary.State severity(List<HaproxyBackend> backends) {
-        return backends.stream()
-                        .anyMatch(
-                                each -> each.failedPercent() >= HaproxyBackend.DOWN_FAILURE_PERCENT)
-                ? DOWN
-                : DEGRADED;
+        return backends.stream().anyMatch(LoadBalancer::affectsClients) ? DOWN : DEGRADED;
+    }
+
+    private static boolean affectsClients(HaproxyBackend backend) {
+        return backend.hasRequestOutage()
+                || backend.isUnavailable() && backend.routed() && !backend.published();
+    }
+
+    /**
+     * Returns the symptoms of the last report. They do not depend on the problem that {@link
+     * #findProblem} selects, so one failure cannot hide another.
+     */
+    List<Symptom> symptoms(Instant now) {
+        List<Symptom> symptoms = new ArrayList<>();
+        String error = report.problem();
+        // An error about a backend without a server, such as a missing writer, repeats its outage.
+        if (error != null
+                && report.services().stream()
+                        .noneMatch(each ->
+                                each.isUnavailable() && error.startsWith(each.key() + ": "))) {
+            symptoms.add(symptom("error", false));
+        } else if (error == null && !report.inSync()) {
+            symptoms.add(symptom("sync", false));
+        }
+        report.expiringCertificates()
+                .forEach((file, expiry) -> symptoms.add(symptom(file, expiry.isBefore(now))));
+        for (HaproxyBackend backend : report.services()) {
+            if (!backend.isLocal() && affectsClients(backend)) {
+                symptoms.add(symptom(backend.displayName(), true));
+            } else if (!backend.isLocal()
+                    && (backend.hasRequestRisk()
+                            || backend.isUnavailable() && !backend.published())) {
+                symptoms.add(symptom(backend.displayName(), false));
+            }
+            backend.differences().stream()
+                    .filter(each -> each.state().equals("skipped"))
+                    .forEach(each -> symptoms.add(symptom(each.server(), false)));
+        }
+        return symptoms;
+    }
+
+    Symptom symptom(String part, boolean isOutage) {
+        return new Symptom(Subject.HAPROXY, node(), part, isOutage);
     }
 
     private Problem backendProblem(

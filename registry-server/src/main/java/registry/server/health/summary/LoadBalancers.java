@@ -36,8 +36,13 @@ final class LoadBalancers {
 
     /** A backend for a service of this datacenter. */
     record Route(LoadBalancer balancer, HaproxyBackend backend) {
-        boolean isCurrent() {
-            return balancer.status() == LoadBalancer.Status.REPORTING && balancer.isServing();
+        /**
+         * Returns whether the backend's last report still counts, which it does until HAProxy
+         * stops.
+         */
+        boolean isInEffect() {
+            return balancer.status() != LoadBalancer.Status.STOPPED
+                    && balancer.report().wasServing();
         }
     }
 

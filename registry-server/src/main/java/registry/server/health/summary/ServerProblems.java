@@ -12,9 +12,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import registry.api.HealthChange;
+import registry.api.HealthCheck;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.server.health.summary.Servers.Absence;
 import registry.server.health.summary.Servers.Absent;
 
@@ -51,7 +54,14 @@ final class ServerProblems {
                                         tolerance(servers))
                                 .withAdvice(advice(servers))
                         : noLeader(servers);
-        return problem.withId(ID).withSince(since);
+        List<Symptom> symptoms =
+                servers.hasLeader()
+                        ? servers.unavailable().keySet().stream()
+                                .map(name ->
+                                        Symptom.risk(Subject.NODE, name, HealthCheck.SERF_HEALTH))
+                                .toList()
+                        : List.of(Symptom.outage(Subject.SERVERS, ""));
+        return problem.withId(ID).withSince(since).withSymptoms(symptoms);
     }
 
     private static Problem noLeader(String detail) {

@@ -7,6 +7,7 @@ import static registry.api.HealthSummary.State.HEALTHY;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -20,7 +21,10 @@ import registry.api.HealthChange;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.ServiceState;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.server.catalog.CatalogTable;
+import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
@@ -50,6 +54,12 @@ final class ServiceEvaluator {
      */
     private static final Duration MAX_DEREGISTRATION_AGE = Duration.ofMinutes(1);
 
+    /** The reason that the history gives for a {@linkplain #isNew new} service that is down. */
+    private static final String NEVER_PASSED = "no instance has passed yet";
+
+    /** A service that returns after a longer absence, such as a nightly job, is new again. */
+    private static final Duration MAX_REDEPLOYMENT_GAP = Duration.ofMinutes(5);
+
     /**
      * An evaluated service.
      *
@@ -59,6 +69,7 @@ final class ServiceEvaluator {
      * @param reason the explanation for the history. It names no nodes, because a token can read
      *     the entry without having access to each node.
      * @param departedNode the node with which the last instance left, or an empty string
+     * @param unhealthy see {@link CheckEvaluator.Result#unhealthy}
      */
     record Service(
             ServiceState health,
@@ -66,7 +77,9 @@ final class ServiceEvaluator {
             @Nullable Kind kind,
             String reason,
             List<CheckEvaluator.Failure> failures,
-            String departedNode) {}
+            String departedNode,
+            Set<String> unhealthy,
+            List<Symptom> symptoms) {}
 
     private record Verdict(
             HealthSummary.State state,
@@ -91,7 +104,7 @@ final class ServiceEvaluator {
     Service evaluate(CheckEvaluator.Result checks) {
         List<LoadBalancers.Route> routes = balancers.routesTo(checks.name());
         List<LoadBalancers.Route> current =
-                routes.stream().filter(LoadBalancers.Route::isCurrent).toList();
+                routes.stream().filter(LoadBalancers.Route::isInEffect).toList();
         Verdict byChecks = byChecks(checks, current);
         Verdict byHaproxy = byChecks.state() == DOWN ? null : byHaproxy(routes, current);
         Verdict verdict =
@@ -100,13 +113,70 @@ final class ServiceEvaluator {
                                         && !byHaproxy.state().isWorseThan(byChecks.state())
                         ? byChecks
                         : byHaproxy;
+        boolean isNew =
+                byChecks.state() == DOWN
+                        && isNew(
+                                checks.name(),
+                                checks.hasOnlyCriticalInstances()
+                                        && history.registration(checks.name()) != null);
+        // If all of its load balancers have stopped, their problems have the outage instead.
+        boolean isDown = byChecks.state() == DOWN || verdict.kind() == Kind.INSTANCES_UNREACHABLE;
+        Set<String> risks = new TreeSet<>(checks.failed());
+        if (isNew && !risks.isEmpty()) {
+            risks.add("");
+        }
+        current.stream()
+                .flatMap(route -> route.backend().downServers().stream())
+                .filter(server -> !checks.unhealthy().contains(server))
+                .forEach(risks::add);
         return new Service(
                 describe(checks, verdict),
                 describe(checks, byChecks),
                 verdict.kind() != null ? verdict.kind() : byChecks.kind(),
-                verdict.reason(),
+                isNew ? NEVER_PASSED : verdict.reason(),
                 checks.failures(),
-                "");
+                "",
+                checks.unhealthy(),
+                symptoms(checks.name(), isDown && !isNew, risks, current));
+    }
+
+    private static List<Symptom> symptoms(
+            String service,
+            boolean isOutage,
+            Collection<String> risks,
+            List<LoadBalancers.Route> current) {
+        String name = Keys.fold(service);
+        List<Symptom> symptoms = new ArrayList<>();
+        if (isOutage || current.stream().anyMatch(route -> route.backend().hasRequestOutage())) {
+            symptoms.add(Symptom.outage(Subject.SERVICE, name));
+        }
+        if (current.stream().anyMatch(route -> route.backend().hasRequestRisk())) {
+            symptoms.add(Symptom.risk(Subject.SERVICE, name, "requests"));
+        }
+        risks.forEach(part -> symptoms.add(Symptom.risk(Subject.SERVICE, name, part)));
+        return symptoms;
+    }
+
+    /**
+     * Returns whether a service without a usable instance has not served yet, so that it has no
+     * clients to lose. The history keeps the result for as long as the service is down.
+     *
+     * @param mayBeNew false if the service's current instances or their removal show that it has
+     *     served
+     */
+    private boolean isNew(String service, boolean mayBeNew) {
+        HealthChange present = history.presentState(service);
+        if (present != null && present.output().equals(NEVER_PASSED)) {
+            return true;
+        }
+        HealthChange loss = history.lastLoss(service);
+        HealthChange registration = history.registration(service);
+        boolean hasFailedSinceRegistration =
+                loss != null && registration != null && loss.id().compareTo(registration.id()) > 0;
+        return mayBeNew
+                && recordedSince(service, DOWN) == null
+                && !hasFailedSinceRegistration
+                && !isWithin(loss, MAX_REDEPLOYMENT_GAP);
     }
 
     private ServiceState describe(CheckEvaluator.Result checks, Verdict verdict) {
@@ -147,66 +217,72 @@ final class ServiceEvaluator {
     /** Returns null if the load balancers have no problem with the service. */
     private static @Nullable Verdict byHaproxy(
             List<LoadBalancers.Route> routes, List<LoadBalancers.Route> current) {
-        if (!routes.isEmpty() && routes.stream().noneMatch(route -> route.balancer().isServing())) {
-            boolean mayBeServing =
-                    routes.stream()
-                            .anyMatch(route ->
-                                    route.balancer().status() == LoadBalancer.Status.SILENT);
-            String reason =
-                    mayBeServing
-                            ? "its HAProxy may be down or out of date"
-                            : "no HAProxy is serving it";
-            return new Verdict(
-                    mayBeServing ? DEGRADED : DOWN, null, reason, reason, lastStop(routes));
-        }
         for (LoadBalancers.Route route : current) {
-            if (route.backend().isUnavailable() && !isUnusedSubset(route, current)) {
+            HaproxyBackend backend = route.backend();
+            if (backend.isUnavailable() && !isUnused(route, current)) {
                 String detail =
-                        "HAProxy on %s has no available instance%s"
+                        "HAProxy on %s has no available instance%s%s"
                                 .formatted(
                                         route.balancer().node(),
-                                        HealthMessages.firstDifference(route.backend()));
+                                        HealthMessages.inBackend(backend),
+                                        backend.differences().isEmpty()
+                                                ? " (the backend selects no passing instance)"
+                                                : HealthMessages.firstDifference(backend));
                 return new Verdict(
                         DOWN,
                         Kind.INSTANCES_UNREACHABLE,
                         "HAProxy has no available instance",
                         detail,
-                        route.backend().failingSince());
+                        backend.failingSince());
             }
         }
-        return current.stream()
-                .filter(route -> route.backend().failedPercent() > 0)
-                .max(Comparator.comparingInt(route -> route.backend().failedPercent()))
-                .map(route ->
-                        new Verdict(
-                                route.backend().failedPercent()
-                                                >= HaproxyBackend.DOWN_FAILURE_PERCENT
-                                        ? DOWN
-                                        : DEGRADED,
-                                Kind.REQUESTS_FAILING,
-                                HealthMessages.failureRate(route.backend()) + " are failing",
-                                HealthMessages.failingRequests(
-                                        route.balancer().node(), route.backend()),
-                                route.backend().failingSince()))
-                .orElse(null);
+        LoadBalancers.Route failing =
+                current.stream()
+                        .filter(route -> route.backend().failedPercent() > 0)
+                        .max(
+                                Comparator.comparing((LoadBalancers.Route route) ->
+                                                route.backend().hasRequestOutage())
+                                        .thenComparingInt(route -> route.backend().failedPercent()))
+                        .orElse(null);
+        if (failing != null) {
+            HaproxyBackend backend = failing.backend();
+            return new Verdict(
+                    backend.hasRequestOutage() ? DOWN : DEGRADED,
+                    Kind.REQUESTS_FAILING,
+                    HealthMessages.failureRate(backend) + " are failing",
+                    HealthMessages.failingRequests(failing.balancer().node(), backend),
+                    backend.failingSince());
+        }
+        if (routes.isEmpty() || routes.stream().anyMatch(route -> route.balancer().isServing())) {
+            return null;
+        }
+        String reason =
+                current.isEmpty()
+                        ? "no HAProxy is serving it"
+                        : "its HAProxy may be down or out of date";
+        return new Verdict(
+                current.isEmpty() ? DOWN : DEGRADED, null, reason, reason, lastStop(routes));
     }
 
     /**
-     * Returns whether a backend selects no instance while another backend of the same HAProxy
-     * serves the service. Such a backend is a problem only when requests to it fail.
+     * Returns whether a backend selects no instance and is a problem only when requests to it fail.
+     * This applies to the leftover of a published service, and to a subset without a port or route
+     * while another backend serves the service.
      */
-    private static boolean isUnusedSubset(
-            LoadBalancers.Route route, List<LoadBalancers.Route> current) {
-        return route.backend().differences().isEmpty()
-                && current.stream()
+    private static boolean isUnused(LoadBalancers.Route route, List<LoadBalancers.Route> current) {
+        HaproxyBackend backend = route.backend();
+        boolean isServed =
+                current.stream()
                         .filter(other -> other.balancer().node().equals(route.balancer().node()))
                         .anyMatch(other -> other.backend().up() > 0);
+        return backend.differences().isEmpty()
+                && (backend.published() || !backend.routed() && isServed);
     }
 
     /**
      * Evaluates a service without instances. Returns null if their absence is not a problem: the
-     * last instance was deregistered and no HAProxy routes to the service, or the problem has been
-     * dismissed or has expired.
+     * last instance was deregistered and HAProxy has neither a configured backend nor failing
+     * requests for the service, or the problem has been dismissed or has expired.
      */
     @Nullable Service evaluateAbsent(String key) {
         HealthChange removal = history.registration(key);
@@ -215,6 +291,10 @@ final class ServiceEvaluator {
         List<LoadBalancers.Route> routes =
                 balancers.routesTo(key).stream()
                         .filter(route -> route.balancer().status() != LoadBalancer.Status.STOPPED)
+                        .filter(route ->
+                                leftWithNode
+                                        || !route.backend().published()
+                                        || route.backend().hasRequestOutage())
                         .toList();
         if (isClosed(key)
                 || hasExpired(key)
@@ -224,7 +304,7 @@ final class ServiceEvaluator {
         String name =
                 removal != null ? removal.serviceName() : routes.getFirst().backend().service();
         Set<String> backups =
-                backups(routes.stream().filter(LoadBalancers.Route::isCurrent).toList());
+                backups(routes.stream().filter(LoadBalancers.Route::isInEffect).toList());
         HealthSummary.State health = backups.isEmpty() ? DOWN : DEGRADED;
         String reason = "no instances are registered" + HealthMessages.failover(backups);
         String node = removal != null && leftWithNode ? removal.node() : "";
@@ -250,13 +330,16 @@ final class ServiceEvaluator {
                         0,
                         0,
                         List.of());
+        boolean isNew = health == DOWN && isNew(name, !leftWithNode);
         return new Service(
                 absent,
                 absent,
                 departedNode.isEmpty() ? Kind.NO_INSTANCES : null,
-                reason,
+                isNew ? NEVER_PASSED : reason,
                 List.of(),
-                departedNode);
+                departedNode,
+                Set.of(),
+                symptoms(name, health == DOWN && !isNew, List.of(""), routes));
     }
 
     /** Returns whether the history says that the current disappearance was dismissed or expired. */

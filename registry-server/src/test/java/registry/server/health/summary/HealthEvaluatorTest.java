@@ -300,7 +300,7 @@ class HealthEvaluatorTest {
                     _node_maintenance | To end maintenance, run on a: registry maint -disable
                     _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
                     serfHealth | Check the agent's log on a: journalctl -u registry. If the node will not return, remove it: registry force-leave a
-                    http | To repeat the check now, run on a: curl -X PUT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" http://127.0.0.1:8500/v1/agent/check/run/http
+                    http | ``
                     """)
     void suggestsRemediationForFailingCheck(String check, String remediation) {
         test.registerAsAgent(
@@ -357,9 +357,10 @@ class HealthEvaluatorTest {
                 .isEqualTo("HAProxy on lb has backends that differ from the catalog: web");
         assertThat(summary().problems().getFirst().services()).containsExactly("web");
         String failing =
-                "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failingServers\":[%s]}";
-        assertThat(problemAfterReport("", failing.formatted(40, ""))).startsWith("web is degraded");
-        assertThat(problemAfterReport("", failing.formatted(100, "\"a/web\"")))
+                "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failureImpact\":\"%s\",\"failingServers\":[%s]}";
+        assertThat(problemAfterReport("", failing.formatted(5, "risk", "")))
+                .startsWith("web is degraded");
+        assertThat(problemAfterReport("", failing.formatted(100, "outage", "\"a/web\"")))
                 .startsWith("web is down");
         assertThat(messages(summary()))
                 .containsExactly(
@@ -380,14 +381,18 @@ class HealthEvaluatorTest {
         register("web@a=critical");
         String row =
                 """
-                {"service":"web","datacenter":%s,"backup":%s,"up":0,"stale":%s,"failedPercent":%d}\
+                {"service":"web","datacenter":%s,"backup":%s,"up":0,"stale":%s,"failedPercent":%s}\
                 """;
         assertThat(problemAfterReport("", row.formatted(null, "\"dc2\"", true, 0)))
                 .startsWith("web is degraded");
         assertThat(messages(summary()))
                 .containsExactly(
                         "web is degraded: 0 of 1 instance passing; HAProxy has failed over to dc2");
-        assertThat(problemAfterReport("", row.formatted(null, "\"dc2\"", true, 100)))
+        assertThat(
+                        problemAfterReport(
+                                "",
+                                row.formatted(
+                                        null, "\"dc2\"", true, "100,\"failureImpact\":\"outage\"")))
                 .startsWith("web is down");
         assertThat(problemAfterReport("", row.formatted(null, null, true, 0)))
                 .startsWith("web is down");
@@ -398,13 +403,14 @@ class HealthEvaluatorTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"5, DEGRADED", "100, DOWN"})
-    void reportsFailingRequestsToAnotherDatacenter(int percent, HealthSummary.State expected) {
+    @CsvSource({"5, risk, DEGRADED", "100, outage, DOWN"})
+    void reportsFailingRequestsToAnotherDatacenter(
+            int percent, String impact, HealthSummary.State expected) {
         register("web@a=passing");
         String backend =
-                "{\"service\":\"db\",\"datacenter\":\"dc2\",\"up\":1,\"failedPercent\":%d}";
+                "{\"service\":\"db\",\"datacenter\":\"dc2\",\"up\":1,\"failedPercent\":%d,\"failureImpact\":\"%s\"}";
 
-        assertThat(problemAfterReport("", backend.formatted(percent)))
+        assertThat(problemAfterReport("", backend.formatted(percent, impact)))
                 .isEqualTo("HAProxy on lb has backends with failing requests: db in dc2");
         assertThat(summary().state()).isEqualTo(expected);
     }

@@ -1,0 +1,89 @@
+package registry.server.health.summary;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import registry.api.json.Json;
+import registry.common.task.Clock;
+import registry.server.fsm.Features;
+import registry.server.fsm.Fsm;
+import registry.server.rpc.Proposer;
+import registry.server.state.Op;
+import registry.server.state.Schema;
+import registry.server.state.State;
+import registry.server.state.Tx;
+
+/** The real catalog, history and health summary of three servers, without Raft and gossip. */
+public final class SimulatedLeader implements Proposer {
+    private static final Schema SCHEMA = new Schema(Fsm.TABLES, Features.SUPPORTED_LEVEL);
+
+    /** The nodes that gossip has marked as failed. The names of servers start with "server". */
+    public final Set<String> failedNodes = new TreeSet<>();
+
+    public boolean hasLeader = true;
+
+    private final Clock clock;
+    private final StateRecorder recorder = new StateRecorder(this);
+    private State state = State.empty().withFeatureLevel(Features.SUPPORTED_LEVEL);
+    private List<Object> evaluatedInputs;
+    private JsonNode summary;
+
+    public SimulatedLeader(Clock clock) {
+        this.clock = clock;
+    }
+
+    @Override
+    public <R> R propose(Op<R> op) {
+        var tx =
+                new Tx(
+                        state,
+                        state.index() + 1,
+                        clock.nanos() / 1_000_000,
+                        clock.now(),
+                        SCHEMA,
+                        _ -> {});
+        R result = op.apply(tx);
+        state = tx.after();
+        return result;
+    }
+
+    /**
+     * Evaluates and records the cluster's health, but only every 10 seconds while nothing changes.
+     */
+    public JsonNode summary() {
+        Instant now = clock.now();
+        List<Object> inputs =
+                List.of(
+                        state.index(),
+                        hasLeader,
+                        Set.copyOf(failedNodes),
+                        now.getEpochSecond() / 10);
+        if (inputs.equals(evaluatedInputs) && !recorder.hasPending()) {
+            return summary;
+        }
+        evaluatedInputs = inputs;
+        var unavailable = new TreeMap<String, Servers.Absent>();
+        failedNodes.stream()
+                .filter(name -> name.startsWith("server"))
+                .forEach(name ->
+                        unavailable.put(
+                                name,
+                                new Servers.Absent(Servers.Absence.UNREACHABLE, Instant.EPOCH)));
+        var servers = new Servers(hasLeader, 3, unavailable, new TreeSet<>());
+        var evaluator =
+                new HealthEvaluator(
+                        state,
+                        new Observations(now, servers, failedNodes, _ -> now, _ -> true),
+                        "");
+        summary = Json.mapper().valueToTree(evaluator.evaluate(List.of()));
+        if (hasLeader) {
+            recorder.record(evaluator, now, clock.nanos());
+        } else {
+            recorder.reset();
+        }
+        return summary;
+    }
+}

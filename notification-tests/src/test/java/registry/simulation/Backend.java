@@ -1,0 +1,168 @@
+package registry.simulation;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import registry.haproxy.reconcile.SimulatedController;
+
+/** One backend of one HAProxy, and the clients that send requests to it. */
+final class Backend {
+    final String key;
+    final String service;
+    private final String tag;
+    private final Random random;
+    double requestsPerSecond;
+
+    /** The servers in HAProxy, and whether each is draining. */
+    private Map<App, Boolean> servers = Map.of();
+
+    private boolean isStale;
+    private long successCounter;
+    private long failureCounter;
+    private double dueRequests;
+    private double dueFailures;
+    private int requestsUntilIsolatedError = 100;
+
+    // The experience of the clients. Isolated errors count as successes here.
+    private final int[] recentRequests = new int[20];
+    private final int[] recentFailures = new int[20];
+    private int consecutiveFailures;
+    private int firstConsecutiveFailure;
+    private int lastFailure = -1000;
+    private long successesSinceFailure = 1000;
+    private long failuresOfFault;
+
+    Backend(String key, String service, String tag, Random random) {
+        this.key = key;
+        this.service = service;
+        this.tag = tag;
+        this.random = random;
+        // The distribution is logarithmic, from one request a minute to 500 a second.
+        this.requestsPerSecond = Math.pow(60 * 500, random.nextDouble()) / 60;
+    }
+
+    /**
+     * Updates the servers from the catalog, as registry-haproxy does with {@code on_empty: keep}.
+     */
+    void reconcile(List<Host> hosts) {
+        Map<App, Boolean> next = new LinkedHashMap<>();
+        List<App> failing = new ArrayList<>();
+        for (Host host : hosts) {
+            for (Host.Entry entry : host.catalog.values()) {
+                if (!entry.app().service.equals(service) || !entry.tag().equals(tag)) {
+                    continue;
+                }
+                if (host.isDrainedInCatalog(entry)
+                        || entry.isPassing() && host.isPassingInCatalog()) {
+                    next.put(entry.app(), host.isDrainedInCatalog(entry));
+                } else if (Boolean.FALSE.equals(servers.get(entry.app()))) {
+                    failing.add(entry.app());
+                }
+            }
+        }
+        isStale = !next.containsValue(false) && !failing.isEmpty();
+        if (isStale) {
+            failing.forEach(app -> next.put(app, false));
+        }
+        servers = next;
+    }
+
+    /** Sends the requests of one second, and reports their outcome to the oracle. */
+    void serve(int now, boolean isMonitored, Oracle oracle) {
+        List<App> pool =
+                servers.keySet().stream()
+                        .filter(app -> !servers.get(app) && app.isReachable())
+                        .toList();
+        double errorRate = pool.stream().mapToDouble(app -> app.errorRate).average().orElse(1);
+        dueRequests += requestsPerSecond * 2 * random.nextDouble();
+        int requests = (int) dueRequests;
+        dueRequests -= requests;
+        dueFailures += requests * errorRate;
+        int failures = (int) dueFailures;
+        dueFailures -= failures;
+        count(requests, failures);
+
+        recentRequests[now % 20] = isMonitored ? requests : 0;
+        recentFailures[now % 20] = isMonitored ? failures : 0;
+        firstConsecutiveFailure = consecutiveFailures == 0 ? now : firstConsecutiveFailure;
+        consecutiveFailures =
+                isMonitored && errorRate > 0 && failures == requests
+                        ? consecutiveFailures + failures
+                        : 0;
+        lastFailure = failures > 0 ? now : lastFailure;
+        successesSinceFailure = failures > 0 ? 0 : successesSinceFailure + requests;
+        failuresOfFault =
+                isMonitored && !pool.isEmpty() && errorRate > 0.049
+                        ? failuresOfFault + failures
+                        : 0;
+
+        boolean hasNoServer = pool.isEmpty() && !key.startsWith("public:");
+        if (isMonitored && (hasNoServer || errorRate > 0 && keepsFailing())) {
+            oracle.outage(service);
+        } else if (hasNoServer
+                || now - lastFailure < 20
+                        && IntStream.of(recentFailures).sum() * 10
+                                > IntStream.of(recentRequests).sum()) {
+            oracle.possibleOutage(service);
+        }
+        // A rate of 5% can be distinguished from isolated errors only after several failures.
+        if (failuresOfFault >= 10) {
+            oracle.risk(service, this);
+        } else if (now - lastFailure < 20 || successesSinceFailure < 400) {
+            oracle.possibleRisk(service, service);
+        }
+        if (errorRate > 0) {
+            oracle.possibleRisk(service, service);
+        }
+    }
+
+    private boolean keepsFailing() {
+        int requests = IntStream.of(recentRequests).sum();
+        return consecutiveFailures >= 5 && lastFailure - firstConsecutiveFailure >= 10
+                || requests >= 20 && IntStream.of(recentFailures).sum() * 4 >= requests;
+    }
+
+    private void count(int requests, int failures) {
+        int errors = failures;
+        requestsUntilIsolatedError -= requests - failures;
+        while (requestsUntilIsolatedError <= 0) {
+            errors++;
+            requestsUntilIsolatedError += random.nextInt(101, 300);
+        }
+        failureCounter += errors;
+        successCounter += requests - errors;
+    }
+
+    void resetCounters() {
+        successCounter = 0;
+        failureCounter = 0;
+    }
+
+    /** Returns the backend's row of {@code show stat}. The backends with a tag use TCP mode. */
+    String counters() {
+        long total = successCounter + failureCounter;
+        return key
+                + ",BACKEND,"
+                + total
+                + (tag.isEmpty()
+                        ? "," + total + "," + successCounter + "," + failureCounter + ",0"
+                        : ",,,," + failureCounter);
+    }
+
+    SimulatedController.Backend state() {
+        return new SimulatedController.Backend(
+                key,
+                servers.keySet().stream()
+                        .map(app ->
+                                new SimulatedController.Server(
+                                        app.host.name + "/" + app.id,
+                                        app.port,
+                                        app.isReachable(),
+                                        servers.get(app)))
+                        .toList(),
+                isStale);
+    }
+}

@@ -1,0 +1,83 @@
+package registry.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import registry.agent.watch.SimulatedWatch;
+
+/**
+ * Runs random {@link Operations} on a {@link Site}, while the {@link Oracle} checks the
+ * notifications.
+ */
+class NotificationSimulationTest {
+    private static final Duration HALF_HOUR = Duration.ofMinutes(30);
+    private static final long SEED = Long.getLong("registry.seed", 1);
+
+    @Test
+    void routineWorkSendsNothing() {
+        assertThat(simulate(3, HALF_HOUR, false)).isZero();
+    }
+
+    @Test
+    void notifiesOfExactlyTheOutagesAndLastingRisks() {
+        assertThat(simulate(10, HALF_HOUR, true)).isPositive();
+    }
+
+    @Test
+    @Tag("soak")
+    @Timeout(value = 1, unit = TimeUnit.HOURS)
+    void notifiesCorrectlyInManyAndLongRuns() {
+        assertThat(simulate(1000, HALF_HOUR, true)).isPositive();
+        assertThat(simulate(3, Duration.ofDays(2), true)).isPositive();
+        assertThat(simulate(1, Duration.ofDays(2), false)).isZero();
+    }
+
+    private static int simulate(int runs, Duration duration, boolean hasFaults) {
+        int messages = 0;
+        for (long seed = SEED; seed < SEED + runs; seed++) {
+            try {
+                messages += run(seed, duration, hasFaults);
+            } catch (AssertionError e) {
+                throw new AssertionError("seed " + seed + ": " + e.getMessage(), e);
+            }
+        }
+        return messages;
+    }
+
+    /** Returns the number of changes that were delivered. */
+    static int run(long seed, Duration duration, boolean hasFaults) {
+        Random random = Random.from(new SplittableRandom(seed));
+        var site = new Site(random);
+        var operations = new Operations(site, random);
+        for (int second = 30; second < duration.toSeconds(); second += random.nextInt(1, 150)) {
+            boolean isFault = hasFaults && random.nextInt(3) == 0;
+            site.clock.after(
+                    Duration.ofSeconds(second),
+                    isFault ? operations::startFault : operations::startRoutineWork);
+        }
+        var watch = new SimulatedWatch(site.leader, site.clock, site.oracle::receive);
+        BooleanSupplier isOver = () -> site.now() > duration.toSeconds() && operations.isIdle();
+        while (!isOver.getAsBoolean()) {
+            watch.runUntil(() -> site.isWatchRestarting || isOver.getAsBoolean());
+            site.isWatchRestarting = false;
+            site.oracle.watchRestarted();
+        }
+        // All faults are over. With enough successful requests, every incident must end.
+        for (Balancer balancer : site.balancers) {
+            balancer.backends.stream()
+                    .filter(backend -> backend.requestsPerSecond > 0)
+                    .forEach(backend -> backend.requestsPerSecond = 50);
+        }
+        int end = site.now() + 70;
+        watch.runUntil(() -> site.now() > end);
+        site.oracle.checkAllEnded();
+        return site.oracle.messages;
+    }
+}

@@ -1,0 +1,225 @@
+package registry.simulation;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** Random routine work and faults. Operations overlap unless they have the same target. */
+final class Operations {
+    private final Site site;
+    private final Random random;
+    private final Map<String, Integer> busyUntil = new HashMap<>();
+
+    /** The seconds from now until the last step of the operation that is being scheduled. */
+    private int offset;
+
+    Operations(Site site, Random random) {
+        this.site = site;
+        this.random = random;
+    }
+
+    boolean isIdle() {
+        return busyUntil.values().stream().allMatch(end -> end < site.now());
+    }
+
+    void startRoutineWork() {
+        String service = pick(List.of("web", "shop"));
+        Balancer balancer = pick(site.balancers);
+        // The first worker runs the services that have only one instance.
+        Host worker = pick(site.workers.subList(1, 3));
+        switch (random.nextInt(10)) {
+            case 0 -> start("rolling deployment", () -> deployInPlace(service), service);
+            case 1 -> start("replacement", () -> replace(service), service);
+            case 2 -> start("scaling", () -> scale(service), service);
+            case 3 -> start("batch job", () -> runOnce("job" + site.now(), between(1, 200)), "job");
+            case 4 -> start("preview", () -> runOnce("preview", 0), "preview");
+            case 5 ->
+                    start(
+                            "reboot",
+                            () -> reboot(worker),
+                            worker.name,
+                            "web",
+                            "shop",
+                            "job",
+                            "preview");
+            case 6 -> start("reboot", () -> reboot(balancer.host), balancer.host.name, "balancers");
+            case 7 -> start("rolling restart", this::restartServers, "servers");
+            case 8 ->
+                    start(
+                            "controller restart",
+                            () -> toggle(between(1, 4), on -> balancer.isControllerRunning = !on),
+                            balancer.host.name,
+                            "balancers",
+                            "web",
+                            "shop");
+            default -> start("reload", balancer::reload, balancer.host.name);
+        }
+    }
+
+    void startFault() {
+        String service = pick(List.of("web", "shop", "db", "cache"));
+        List<App> apps =
+                random.nextBoolean() ? site.apps(service) : List.of(pick(site.apps(service)));
+        String ids = " " + apps.stream().map(app -> app.host.name + "/" + app.id).toList();
+        Host worker = pick(site.workers);
+        Host server = pick(site.servers);
+        Balancer balancer = pick(site.balancers);
+        double rate = pick(List.of(0.05, 0.3, 0.75, 1.0));
+        switch (random.nextInt(14)) {
+            case 0, 1 ->
+                    fault("crash" + ids, on -> apps.forEach(app -> app.isRunning = !on), service);
+            case 2, 3 ->
+                    fault(
+                            "error rate " + rate + ids,
+                            on -> apps.forEach(app -> app.errorRate = on ? rate : 0),
+                            service + " requests");
+            case 4 ->
+                    fault(
+                            "maintenance" + ids,
+                            on -> apps.forEach(app -> app.isInMaintenance = on),
+                            service);
+            case 5 ->
+                    fault(
+                            "firewall" + ids,
+                            on ->
+                                    apps.forEach(
+                                            app -> app.isBlocked = on && !service.equals("cache")),
+                            service);
+            case 6 -> fault("power failure", on -> setPower(worker, !on, false), worker.name);
+            case 7 -> fault("shutdown", on -> setPower(worker, !on, true), worker.name);
+            case 8 -> fault("power failure", on -> server.isOn = !on, server.name, "servers");
+            case 9 ->
+                    fault(
+                            "quorum loss",
+                            on -> site.servers.forEach(host -> host.isOn = !on || host == server),
+                            "servers");
+            case 10 ->
+                    fault(
+                            "stopped controller",
+                            on -> balancer.isControllerRunning = !on,
+                            balancer.host.name,
+                            "balancers");
+            case 11 ->
+                    fault(
+                            "power failure",
+                            on -> balancer.host.isOn = !on,
+                            balancer.host.name,
+                            "balancers");
+            case 12 ->
+                    fault(
+                            "no primary",
+                            on -> site.apps("db").getFirst().tag = on ? "replica" : "primary",
+                            "db");
+            default ->
+                    start(
+                            "broken first deployment",
+                            () -> runOnce("job" + site.now(), between(300, 600)),
+                            "job");
+        }
+    }
+
+    private void deployInPlace(String service) {
+        for (App app : site.apps(service)) {
+            then(2, () -> app.isInMaintenance = true);
+            then(10, () -> app.isRunning = false);
+            then(between(1, 150), () -> app.isRunning = true);
+            then(2, () -> app.isInMaintenance = false);
+        }
+    }
+
+    /** Replaces one instance after another, so the service can be degraded for many minutes. */
+    private void replace(String service) {
+        for (App old : site.apps(service)) {
+            List<App> added = new ArrayList<>();
+            then(0, () -> added.add(site.add(service, old.host)));
+            then(between(1, 200), () -> added.getFirst().isRunning = true);
+            then(2, () -> site.remove(old));
+        }
+    }
+
+    private void scale(String service) {
+        runOnce(service, between(1, 60));
+    }
+
+    private void runOnce(String service, int startupSeconds) {
+        App app = site.add(service, pick(site.workers));
+        app.isRunning = startupSeconds == 0;
+        then(startupSeconds, () -> app.isRunning = true);
+        then(between(10, 200), () -> deregister(app));
+    }
+
+    /** Waits for the host, because a job that disappears with its host must be dismissed. */
+    private void deregister(App app) {
+        if (app.host.isOn && site.leader.hasLeader && app.host.catalog.containsKey(app)) {
+            site.remove(app);
+        } else {
+            busyUntil.merge(app.service, site.now() + 5, Math::max);
+            site.clock.after(Duration.ofSeconds(1), () -> deregister(app));
+        }
+    }
+
+    private void reboot(Host host) {
+        boolean leaves = site.workers.contains(host) && random.nextBoolean();
+        host.isInMaintenance = true;
+        then(15, () -> setPower(host, false, leaves));
+        then(between(20, 500), () -> setPower(host, true, leaves));
+        then(between(5, 60), () -> host.isInMaintenance = false);
+    }
+
+    private static void setPower(Host host, boolean isOn, boolean leaves) {
+        host.isOn = isOn;
+        host.hasLeft = leaves && !isOn;
+    }
+
+    private void restartServers() {
+        for (Host server : site.servers) {
+            then(
+                    between(6, 20),
+                    () -> {
+                        server.isOn = false;
+                        site.electionEndsAt = site.now() + between(0, 4);
+                    });
+            then(between(3, 150), () -> server.isOn = true);
+        }
+        then(0, () -> site.isWatchRestarting = true);
+    }
+
+    private void fault(String name, Consumer<Boolean> setActive, String... targets) {
+        start(
+                name,
+                () -> toggle(random.nextBoolean() ? between(2, 90) : between(90, 800), setActive),
+                targets);
+    }
+
+    private void toggle(int seconds, Consumer<Boolean> setActive) {
+        setActive.accept(true);
+        then(seconds, () -> setActive.accept(false));
+    }
+
+    private void start(String name, Runnable schedule, String... targets) {
+        if (Stream.of(targets).allMatch(target -> busyUntil.getOrDefault(target, 0) < site.now())) {
+            offset = 0;
+            schedule.run();
+            Stream.of(targets).forEach(target -> busyUntil.put(target, site.now() + offset + 5));
+            site.oracle.note("%s of %s until %ds".formatted(name, targets[0], site.now() + offset));
+        }
+    }
+
+    private void then(int seconds, Runnable step) {
+        offset += seconds;
+        site.clock.after(Duration.ofSeconds(offset), step);
+    }
+
+    private int between(int min, int max) {
+        return random.nextInt(min, max + 1);
+    }
+
+    private <T> T pick(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+}

@@ -1,0 +1,270 @@
+package registry.haproxy.runtime;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The recent requests of a backend or server, and what their failures mean for clients. The window
+ * covers 20 seconds or 400 requests, whichever is more, so a lack of requests changes nothing. Not
+ * thread-safe.
+ *
+ * <ol>
+ *   <li>An outage starts when the last five requests have failed over several seconds, or a fifth
+ *       of the requests in 20 seconds. It lasts until less than 10% fail.
+ *   <li>A risk starts when clearly more than 2.5% of the requests fail. It lasts until less than
+ *       1.5% fail.
+ *   <li>Both also end once the failures have stopped, and either the servers have been replaced or
+ *       too many requests have succeeded to be explained by chance.
+ * </ol>
+ */
+public final class FailureWindow {
+    private static final long WINDOW_NANOS = Duration.ofSeconds(20).toNanos();
+    private static final int WINDOW_REQUESTS = 400;
+
+    private static final int MIN_REPORTED_FAILURES = 3;
+    private static final int MIN_OUTAGE_FAILURES = 5;
+    private static final int MIN_OUTAGE_REQUESTS = 18;
+    private static final long MIN_STREAK_NANOS = Duration.ofSeconds(8).toNanos();
+    private static final double OUTAGE_START_RATE = 0.2;
+    private static final double OUTAGE_END_RATE = 0.1;
+    private static final int OUTAGE_END_REQUESTS = 100;
+
+    private static final double RISK_START_RATE = 0.025;
+    private static final double RISK_END_RATE = 0.015;
+
+    /** The failures beyond {@link #RISK_START_RATE} that start a risk, as in a CUSUM test. */
+    private static final int MIN_EXCESS_FAILURES = 4;
+
+    private static final long RECOVERY_DELAY_NANOS = Duration.ofSeconds(15).toNanos();
+    private static final double FALSE_RECOVERY_PROBABILITY = 0.001;
+
+    private enum Impact {
+        NONE,
+        RISK,
+        OUTAGE
+    }
+
+    /** The requests that ended between two samples, and the servers that were up. */
+    private record Bucket(long nanos, long requests, long failures, Set<String> servers) {}
+
+    /** The buckets that have requests, newest first. */
+    private final List<Bucket> buckets = new ArrayList<>();
+
+    private Set<String> servers = Set.of();
+    private Impact impact = Impact.NONE;
+    private int percent;
+    private String cause = "";
+    private @Nullable Instant since;
+
+    /**
+     * Adds the requests since the last call. Negative successes revoke earlier ones, because a TCP
+     * connection counts as successful until it fails.
+     */
+    void add(long successes, long failures, String failureCause, long now, Instant wallTime) {
+        revokeSuccesses(-successes);
+        if (successes > 0 || failures > 0) {
+            buckets.addFirst(new Bucket(now, Math.max(0, successes) + failures, failures, servers));
+        }
+        cause = failures > 0 ? failureCause : cause;
+        if (impact != Impact.NONE && hasRecovered(now)) {
+            buckets.removeIf(bucket -> bucket.failures() > 0);
+        }
+        truncate(fromFirstFailure(latest(WINDOW_REQUESTS, now)), now);
+
+        Impact previous = impact;
+        List<Bucket> evidence = updateImpact(now);
+        boolean isWorse = impact.compareTo(previous) > 0;
+        if (isWorse) {
+            truncate(evidence, now);
+        }
+        List<Bucket> failing = fromFirstFailure(evidence);
+        percent =
+                impact == Impact.NONE && failures(evidence) < MIN_REPORTED_FAILURES
+                        ? 0
+                        : roundedPercent(impact == Impact.OUTAGE ? failing : evidence);
+        if (percent == 0) {
+            since = null;
+        } else if (since == null || isWorse && impact == Impact.OUTAGE) {
+            since = wallTime.minusNanos(now - failing.getLast().nanos());
+        }
+    }
+
+    /** Returns the latest buckets that justify the new impact. */
+    private List<Bucket> updateImpact(long now) {
+        List<Bucket> recent = latest(0, now);
+        if (failures(buckets) == 0) {
+            impact = Impact.NONE;
+            return recent;
+        }
+        List<Bucket> streak =
+                buckets.stream().takeWhile(each -> each.failures() == each.requests()).toList();
+        if (failures(streak) >= MIN_OUTAGE_FAILURES
+                && streak.getFirst().nanos() - streak.getLast().nanos() >= MIN_STREAK_NANOS) {
+            impact = Impact.OUTAGE;
+            return streak;
+        }
+        if (failures(recent) >= MIN_OUTAGE_FAILURES
+                && requests(recent) >= MIN_OUTAGE_REQUESTS
+                && rate(recent) >= OUTAGE_START_RATE) {
+            impact = Impact.OUTAGE;
+            return recent;
+        }
+        if (impact == Impact.OUTAGE && rate(latest(OUTAGE_END_REQUESTS, now)) >= OUTAGE_END_RATE) {
+            return latest(OUTAGE_END_REQUESTS, now);
+        }
+        if (impact != Impact.NONE && rate(buckets) >= RISK_END_RATE) {
+            impact = Impact.RISK;
+            return buckets;
+        }
+        double excess = 0;
+        for (int count = 1; count <= buckets.size(); count++) {
+            Bucket bucket = buckets.get(count - 1);
+            excess += bucket.failures() - RISK_START_RATE * bucket.requests();
+            if (count >= recent.size() && excess >= MIN_EXCESS_FAILURES) {
+                impact = Impact.RISK;
+                return List.copyOf(buckets.subList(0, count));
+            }
+        }
+        impact = Impact.NONE;
+        return recent;
+    }
+
+    private boolean hasRecovered(long now) {
+        List<Bucket> all = fromFirstFailure(buckets);
+        List<Bucket> failing = all.stream().dropWhile(each -> each.failures() == 0).toList();
+        if (failing.isEmpty() || now - failing.getFirst().nanos() < RECOVERY_DELAY_NANOS) {
+            return false;
+        }
+        boolean areServersReplaced =
+                !servers.isEmpty()
+                        && failing.stream()
+                                .allMatch(each -> Collections.disjoint(each.servers(), servers));
+        // Assume two more successes, because a few failures do not prove that all requests fail.
+        double successRate = 1 - failures(failing) / (requests(failing) + 2.0);
+        double successes = requests(all) - requests(failing);
+        return areServersReplaced || Math.pow(successRate, successes) < FALSE_RECOVERY_PROBABILITY;
+    }
+
+    private void revokeSuccesses(long count) {
+        for (int i = 0; i < buckets.size() && count > 0; i++) {
+            Bucket old = buckets.get(i);
+            long revoked = Math.min(count, old.requests() - old.failures());
+            buckets.set(
+                    i,
+                    new Bucket(
+                            old.nanos(), old.requests() - revoked, old.failures(), old.servers()));
+            count -= revoked;
+        }
+        buckets.removeIf(bucket -> bucket.requests() == 0);
+    }
+
+    /** Drops the buckets that are older than both the given ones and 20 seconds. */
+    private void truncate(List<Bucket> kept, long now) {
+        buckets.subList(Math.max(kept.size(), latest(0, now).size()), buckets.size()).clear();
+    }
+
+    /**
+     * Returns the buckets of the last 20 seconds, and older ones until there are enough requests.
+     */
+    private List<Bucket> latest(int minRequests, long now) {
+        int count = 0;
+        long requests = 0;
+        while (count < buckets.size()
+                && (requests < minRequests || now - buckets.get(count).nanos() < WINDOW_NANOS)) {
+            requests += buckets.get(count++).requests();
+        }
+        return new ArrayList<>(buckets.subList(0, count));
+    }
+
+    private static List<Bucket> fromFirstFailure(List<Bucket> buckets) {
+        int count = buckets.size();
+        while (count > 0 && buckets.get(count - 1).failures() == 0) {
+            count--;
+        }
+        return buckets.subList(0, count);
+    }
+
+    private static long requests(List<Bucket> buckets) {
+        long sum = 0;
+        for (Bucket bucket : buckets) {
+            sum += bucket.requests();
+        }
+        return sum;
+    }
+
+    private static long failures(List<Bucket> buckets) {
+        long sum = 0;
+        for (Bucket bucket : buckets) {
+            sum += bucket.failures();
+        }
+        return sum;
+    }
+
+    private static double rate(List<Bucket> buckets) {
+        return (double) failures(buckets) / Math.max(1, requests(buckets));
+    }
+
+    /**
+     * Rounds down to 0, 1, 5 or a multiple of 10, because each change is written to the KV store.
+     */
+    private static int roundedPercent(List<Bucket> buckets) {
+        int percent = (int) (100 * failures(buckets) / requests(buckets));
+        return percent >= 10 ? percent / 10 * 10 : percent >= 5 ? 5 : Math.min(percent, 1);
+    }
+
+    boolean isFailing() {
+        return percent > 0;
+    }
+
+    /** Adds the failure rate to a backend's row of the status report. */
+    public void writeTo(ObjectNode row) {
+        row.put("failedPercent", percent)
+                .put("failureImpact", impact.name().toLowerCase(Locale.ROOT))
+                .put("failureCause", isFailing() ? cause : "")
+                .put("failingSince", Objects.toString(since, null));
+    }
+
+    /** Attributes later requests to the servers that are up in a row of the status report. */
+    public void setServers(JsonNode row) {
+        Set<String> up =
+                row.path("servers")
+                        .valueStream()
+                        .filter(server -> server.path("state").asText().equals("up"))
+                        .map(server ->
+                                server.path("instance").asText()
+                                        + " "
+                                        + server.path("address").asText())
+                        .collect(Collectors.toSet());
+        // The buckets share one set while the servers are unchanged.
+        servers = up.equals(servers) ? servers : up;
+    }
+
+    /** Continues the risk or outage in a row that an earlier process wrote. */
+    void restore(JsonNode row, long now) {
+        impact =
+                switch (row.path("failureImpact").asText()) {
+                    case "outage" -> Impact.OUTAGE;
+                    case "risk" -> Impact.RISK;
+                    default -> Impact.NONE;
+                };
+        if (impact != Impact.NONE) {
+            setServers(row);
+            percent = Math.clamp(row.path("failedPercent").asInt(), 1, 100);
+            cause = row.path("failureCause").asText();
+            since = Instant.parse(row.path("failingSince").asText());
+            // The percentage was rounded down, so assume a rate that keeps the impact.
+            int failures = Math.max(percent, impact == Impact.OUTAGE ? 20 : 4);
+            buckets.add(new Bucket(now - WINDOW_NANOS, 100, failures, servers));
+        }
+    }
+}
