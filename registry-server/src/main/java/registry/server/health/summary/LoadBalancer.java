@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthSummary;
@@ -77,11 +79,34 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                                             "systemctl start haproxy registry-haproxy")))
                     .withSince(since);
         }
-        return reportedError(DOWN);
+        return reportedError(DOWN, "");
     }
 
-    private Problem reportedError(HealthSummary.State state) {
-        return problem(Kind.HAPROXY_ERROR, state, "has a problem", String.valueOf(report.problem()))
+    /** Names the instances that HAProxy lacks, for example because more slots require a reload. */
+    private Problem errorWhileServing() {
+        Set<String> instances = new TreeSet<>();
+        Set<String> services = new TreeSet<>();
+        for (HaproxyBackend backend : report.services()) {
+            for (HaproxyBackend.Difference difference : backend.differences()) {
+                if (difference.state().equals("missing")) {
+                    instances.add(difference.server());
+                    services.add(backend.service());
+                }
+            }
+        }
+        // A report lists a limited number of differences, so the count is a lower bound.
+        String effect =
+                instances.isEmpty()
+                        ? ""
+                        : "no traffic reaches at least %s (%s): "
+                                .formatted(
+                                        HealthMessages.count(instances.size(), "instance"),
+                                        HealthMessages.joinNames(instances));
+        return reportedError(DEGRADED, effect).withServices(List.copyOf(services));
+    }
+
+    private Problem reportedError(HealthSummary.State state, String effect) {
+        return problem(Kind.HAPROXY_ERROR, state, "has a problem", effect + report.problem())
                 .withAdvice(CHECK_LOG)
                 .withSince(report.problemSince());
     }
@@ -132,7 +157,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                             "has backends without an available instance",
                             unavailable));
         } else if (report.problem() != null) {
-            return Optional.of(reportedError(DEGRADED));
+            return Optional.of(errorWhileServing());
         } else if (!differing.isEmpty()) {
             return Optional.of(
                     backendProblem(

@@ -1,0 +1,95 @@
+package registry.it.haproxy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.it.AgentProcess;
+
+/** Tests the health summary while HAProxy rejects a new configuration. */
+final class RejectedConfigurationIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    @TempDir private Path directory;
+
+    private final List<HttpServer> backends = new ArrayList<>();
+
+    @BeforeEach
+    void startBackends() throws IOException {
+        while (backends.size() < 10) {
+            backends.add(
+                    HttpServer.create(
+                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0));
+            backends.getLast().start();
+        }
+    }
+
+    @AfterEach
+    void stopBackends() {
+        backends.forEach(backend -> backend.stop(0));
+    }
+
+    @Test
+    void reportsInstancesWithoutSlotUntilConfigurationIsFixed() throws Exception {
+        try (AgentProcess agent = AgentProcess.agent().start();
+                HaproxyEnvironment site =
+                        HaproxyEnvironment.start(
+                                directory,
+                                agent,
+                                created -> {
+                                    register(created, 1);
+                                    configure(created, "");
+                                })) {
+            HaproxyEnvironment.await(site::isInSync);
+            configure(site, ", backend: [http-request nonsense]");
+            site.reloadRegistryHaproxy();
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() -> assertThat(summary(agent)).contains("haproxy_error"));
+            assertThat(summary(agent)).doesNotContain("no traffic");
+
+            for (int number = 2; number <= 10; number++) {
+                register(site, number);
+            }
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(summary(agent))
+                                    .contains("no traffic reaches at least 2 instances (n1/web"));
+
+            configure(site, "");
+            site.reloadRegistryHaproxy();
+            await().atMost(TIMEOUT)
+                    .untilAsserted(
+                            () -> assertThat(summary(agent)).doesNotContain("haproxy_error"));
+        }
+    }
+
+    private static void configure(HaproxyEnvironment site, String settings) {
+        site.writeConfig(
+                "",
+                "services:\n  web: {bind: \"127.0.0.1:%d\", slots: 8%s}\n"
+                        .formatted(site.frontendPort(), settings));
+    }
+
+    private void register(HaproxyEnvironment site, int number) {
+        site.put(
+                site.agent(),
+                "/v1/agent/service/register",
+                "{\"Name\": \"web\", \"ID\": \"web%1$d\", \"Port\": %2$d}"
+                        .formatted(number, backends.get(number - 1).getAddress().getPort()));
+    }
+
+    private static String summary(AgentProcess agent) throws Exception {
+        return agent.client().get("/v1/health/summary", TIMEOUT).text();
+    }
+}
