@@ -265,8 +265,7 @@ public final class Main {
     int run(List<String> args) {
         String first = args.isEmpty() ? "" : args.getFirst();
         if (HELP.contains(first)) {
-            terminal.println(usage());
-            return 0;
+            return printHelp(args);
         }
         if (first.equals("help") && args.size() > 1) {
             return run(Stream.concat(args.stream().skip(1), Stream.of("-h")).toList());
@@ -304,11 +303,22 @@ public final class Main {
         return run(String.join(" ", path), args.subList(path.size(), args.size()));
     }
 
+    /**
+     * Prints the help of the command that the arguments name, or else the general help. The entry
+     * point of Consul's image uses the difference to recognize subcommands.
+     */
+    private int printHelp(List<String> args) {
+        List<String> path =
+                COMMANDS.commandPath(args.stream().filter(arg -> !HELP.contains(arg)).toList());
+        terminal.println(
+                path.isEmpty() ? usage() : COMMANDS.usage(program, String.join(" ", path)));
+        return 0;
+    }
+
     private int runGroup(String group, List<String> args) {
         String first = args.isEmpty() ? "" : args.getFirst();
         if (HELP.contains(first)) {
-            terminal.println(COMMANDS.usage(program, group));
-            return 0;
+            return printHelp(Stream.concat(Stream.of(group.split(" ")), args.stream()).toList());
         }
         // For a group that exists only for Consul compatibility, print the full help. It explains
         // why the subcommand is unavailable.

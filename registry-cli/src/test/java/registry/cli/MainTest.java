@@ -474,4 +474,21 @@ class MainTest {
         }
         return "[" + String.join(",", pairs) + "]";
     }
+
+    @Test
+    void printsHelpOfCommandWhereverHelpFlagIs() {
+        for (String command : Main.ACTIONS.keySet()) {
+            List<String> words = List.of(command.split(" "));
+            for (int position = 0; position < words.size(); position++) {
+                var args = new ArrayList<>(words);
+                args.add(position, "--help");
+                assertThat(line.run(args.toArray(String[]::new)).out())
+                        .as("%s", args)
+                        .startsWith("Usage: consul " + command);
+            }
+        }
+        for (String unknown : List.of("sh", "", "+agent")) {
+            assertThat(line.run("--help", unknown).out()).isEqualTo(line.run("--help").out());
+        }
+    }
 }
