@@ -24,11 +24,11 @@ public final class ListenException extends IOException {
                                 network,
                                 address,
                                 port,
-                                cause.getMessage() + remedy(cause)),
+                                cause.getMessage() + remedy(cause, port)),
                 cause);
     }
 
-    private static String remedy(Throwable cause) {
+    private static String remedy(Throwable cause, int port) {
         if (SystemError.ADDRESS_IN_USE.matches(cause)) {
             return "; stop the process that uses the port, or choose another port";
         }
@@ -36,7 +36,10 @@ public final class ListenException extends IOException {
             return "; use the address of one of this host's network interfaces";
         }
         return SystemError.PERMISSION_DENIED.matches(cause)
-                ? "; ports below 1024 require root or CAP_NET_BIND_SERVICE"
+                ? "; to use a port below 1024, set AmbientCapabilities=CAP_NET_BIND_SERVICE in the "
+                        + "systemd unit, or run \"sysctl net.ipv4.ip_unprivileged_port_start=%d\""
+                                .formatted(port)
+                        + " (setcap has no effect, because this command is a shell script)"
                 : "";
     }
 }
