@@ -207,7 +207,7 @@ class Choices:
     NODES = ['node' + RUN, 'other' + RUN]
     KEYS = [RUN + rest for rest in ('/a', '/b', '/a/b', '/a/c', '/dir/', '/ü', '/a b', '/A', '')]
     TAGS = [['v1'], ['v1', 'primary'], [], None], [['a', 'a'], [''], 'v1', [1], ['V1']]
-    META = [{'version': '1'}, {'version': '2', 'a-b': ''}, {}, None], [{'a b': 'c'}, {'consul-x': '1'}, {'x': 1}, {'x': 'y' * 600}, {'': 'x'}]
+    META = [{'version': '1'}, {'version': '2', 'a-b': ''}, {}, None], [{'a b': 'c'}, {'consul-x': '1'}, {'x': 1}, {'x' * 129: 'y'}, {'': 'x'}]
     DURATION = ['1h', '90m', '10m'], ['', None, '10', 'x', '-5s', '1d', 3600000000000, 1.5, '0s']
     STATUS = ['passing', 'warning', 'critical'], ['', 'ok', 'PASSING', None]
     ADDRESS = ['10.0.0.1', '', 'db.example'], ['0.0.0.0', '::', 7, None, 'a b']

@@ -27,6 +27,7 @@ import org.msgpack.core.MessagePacker;
 import registry.api.json.Json;
 import registry.common.os.PrivateFiles;
 import registry.common.util.Sha256;
+import registry.server.catalog.CatalogTable;
 import registry.server.fsm.Fsm;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
@@ -42,8 +43,11 @@ public final class ConsulExport {
     /**
      * Reads a registry snapshot from {@code archive}, and writes it to {@code target} in the format
      * of {@code consul snapshot save}.
+     *
+     * @return a warning for each entry of service metadata that was omitted, because Consul would
+     *     reject the entire snapshot
      */
-    public static void write(InputStream archive, Path target) throws IOException {
+    public static List<String> write(InputStream archive, Path target) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
         Path rows = Path.of(target + ".rows");
         try {
@@ -75,6 +79,17 @@ public final class ConsulExport {
         } finally {
             Files.deleteIfExists(rows);
         }
+        return saved.state().table(CatalogTable.INSTANCES).rows().values().stream()
+                .flatMap(instance ->
+                        SnapshotExporter.unsupportedMetaKeys(instance.service()).stream()
+                                .map(key ->
+                                        ("omitted the metadata \"%s\" of service %s on node %s: Consul accepts "
+                                                        + "neither values over 512 bytes nor keys with dots")
+                                                .formatted(
+                                                        key,
+                                                        instance.service().id(),
+                                                        instance.node())))
+                .toList();
     }
 
     private static void add(TarArchiveOutputStream tar, String name, byte[] content)
@@ -127,7 +142,7 @@ public final class ConsulExport {
                     String title = MessageType.title(type.ordinal());
                     lines.accept(ConsulState.line(title, Json.mapper().valueToTree(value)));
                 };
-        new SnapshotExporter(saved.state(), sink).write();
+        new SnapshotExporter(saved.state(), false, sink).write();
     }
 
     static void writeState(State state, OutputStream stream) throws IOException {
@@ -140,7 +155,7 @@ public final class ConsulExport {
                     out.packInt(type.ordinal());
                     pack(out, value);
                 };
-        new SnapshotExporter(state, sink).write();
+        new SnapshotExporter(state, true, sink).write();
         out.flush();
     }
 

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -38,6 +39,7 @@ import registry.server.authmethod.AuthMethodTables;
 import registry.server.authmethod.BindingRule;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.Instance;
+import registry.server.catalog.MetadataValidator;
 import registry.server.kv.KvTable;
 import registry.server.kv.Tombstone;
 import registry.server.preparedquery.QueryTable;
@@ -49,8 +51,10 @@ import registry.server.state.State;
  * Converts the registry's state to the rows of a Consul 1.9.8 snapshot. Each row is a tree of maps,
  * lists, strings, byte arrays, numbers and booleans. As in Consul's own snapshots, most unset
  * fields are written with their zero values instead of being omitted.
+ *
+ * @param isForConsul whether to omit the service metadata that Consul rejects
  */
-record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
+record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageType, Object> sink) {
     private static final String CONSUL = "consul";
 
     private static final JsonNode PROXY =
@@ -200,8 +204,13 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
      *     tagged addresses. A service without tagged addresses is therefore exported with an empty
      *     map if an agent registered it, and with null otherwise.
      */
-    private static Object service(NodeService service, boolean byAgent) {
+    private Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = fields(service);
+        if (isForConsul && service.meta() != null) {
+            var meta = new TreeMap<>(service.meta());
+            unsupportedMetaKeys(service).forEach(meta::remove);
+            row.put("Meta", meta);
+        }
         boolean isNative = service.connect().path("Native").booleanValue();
         row.put("Connect", row("Native", isNative, "SidecarService", null));
         row.put("LocallyRegisteredAsSidecar", false);
@@ -223,6 +232,15 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
                 .filter(field -> !field.getValue().isEmpty() || field.getValue().isValueNode())
                 .forEach(field -> proxy.set(field.getKey(), field.getValue()));
         return Json.mapper().convertValue(proxy, Object.class);
+    }
+
+    static List<String> unsupportedMetaKeys(NodeService service) {
+        Map<String, String> meta = Objects.requireNonNullElse(service.meta(), Map.of());
+        return meta.entrySet().stream()
+                .filter(pair ->
+                        !MetadataValidator.isAcceptedByConsul(pair.getKey(), pair.getValue()))
+                .map(Map.Entry::getKey)
+                .toList();
     }
 
     private static Object check(HealthCheck check) {

@@ -175,4 +175,35 @@ class ConsulExportTest {
         read.decode(lines::add);
         assertThat(lines).hasSizeGreaterThan(330);
     }
+
+    @Test
+    void omitsAndReportsServiceMetadataThatConsulRejects() throws Exception {
+        byte[] registrySnapshot;
+        try (var test = new TestServer(dir)) {
+            test.register(
+                    """
+                    {"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "orders",
+                     "Meta": {"a.b": "c", "fits": "%s", "url": "%s"}}}
+                    """
+                            .formatted("x".repeat(512), "x".repeat(513)));
+            registrySnapshot = ConsulFiles.save(test);
+        }
+        Path file = dir.resolve("exported.snap");
+
+        assertThat(ConsulExport.write(new ByteArrayInputStream(registrySnapshot), file))
+                .satisfiesExactly(
+                        warning ->
+                                assertThat(warning)
+                                        .contains("\"a.b\" of service orders on node n1"),
+                        warning ->
+                                assertThat(warning)
+                                        .contains("\"url\" of service orders on node n1"));
+
+        var keys = new TreeSet<String>();
+        StateFile.read(
+                new ByteArrayInputStream(ConsulFiles.state(file)),
+                (_, value, _) ->
+                        value.at("/Service/Meta").fieldNames().forEachRemaining(keys::add));
+        assertThat(keys).containsExactly("fits");
+    }
 }

@@ -239,7 +239,7 @@ record ConfigBinder(
 
     private SortedMap<String, String> nodeMeta() {
         SortedMap<String, String> meta = settings.getStringMap("node_meta");
-        String error = MetadataValidator.validationError(meta).orElse("");
+        String error = MetadataValidator.nodeValidationError(meta).orElse("");
         throwIf(!error.isEmpty(), "node_meta invalid: %s", error);
         return meta;
     }

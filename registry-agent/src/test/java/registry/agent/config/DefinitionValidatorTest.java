@@ -45,7 +45,7 @@ class DefinitionValidatorTest {
                 .isEmpty();
         assertThat(
                         MetadataValidator.validationError(
-                                new TreeMap<>(Map.of("k".repeat(128), "v".repeat(512)))))
+                                new TreeMap<>(Map.of("k".repeat(128), "v".repeat(4096)))))
                 .isEmpty();
         assertThat(
                         MetadataValidator.validationError(
@@ -54,9 +54,9 @@ class DefinitionValidatorTest {
                 .endsWith("Key is too long (limit: 128 characters)");
         assertThat(
                         MetadataValidator.validationError(
-                                        new TreeMap<>(Map.of("k", "v".repeat(513))))
+                                        new TreeMap<>(Map.of("k", "v".repeat(4097))))
                                 .orElseThrow())
-                .endsWith("Value is too long (limit: 512 characters)");
+                .endsWith("Value is too long (limit: 4096 characters)");
     }
 
     @ParameterizedTest

@@ -58,6 +58,7 @@ public final class SnapshotCommands {
         }
         Path partial = Path.of(file + ".unverified");
         long index;
+        List<String> warnings = List.of();
         try (var _ =
                 Progress.start(
                         terminal, () -> "Saving snapshot: " + size(partial.toFile().length()))) {
@@ -73,7 +74,7 @@ public final class SnapshotCommands {
                         "Error verifying snapshot file: " + DurableFiles.explain(e));
             }
             if (format.equals("consul")) {
-                convertToConsulFormat(partial);
+                warnings = convertToConsulFormat(partial);
             }
             Files.move(partial, file, StandardCopyOption.REPLACE_EXISTING);
         } catch (IOException e) {
@@ -81,6 +82,7 @@ public final class SnapshotCommands {
         } finally {
             Files.deleteIfExists(partial);
         }
+        warnings.forEach(warning -> terminal.printError("Warning: " + warning));
         terminal.println("Saved and verified snapshot to index " + index);
     }
 
@@ -103,14 +105,16 @@ public final class SnapshotCommands {
                         .replaceFirst("(\\.[^./]*)?$", Matcher.quoteReplacement(suffix) + "$0"));
     }
 
-    private static void convertToConsulFormat(Path file) throws IOException {
+    private static List<String> convertToConsulFormat(Path file) throws IOException {
+        List<String> warnings;
         Path translated = Path.of(file + ".consul");
         try {
             try (InputStream in = DurableFiles.open(file)) {
-                ConsulExport.write(in, translated);
+                warnings = ConsulExport.write(in, translated);
             }
             ConsulState.open(translated);
             Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
+            return warnings;
         } finally {
             Files.deleteIfExists(translated);
         }
