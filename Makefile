@@ -84,6 +84,8 @@ verify-rest: test-programs lint build
 	@sh dev/earlier.sh target/earlier
 	@echo "running the integration tests (about 15 minutes on two cores)"
 	@$(STEP) integration $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests -Dregistry.excludedGroups=$(LONG),core
+	@echo "running the busy site (about three minutes)"
+	@dev/bench-site.py --short
 	@$(STEP) --total
 
 # Consul and ntfy come from conda-forge. If one cannot be installed, its tests are skipped.

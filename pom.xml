@@ -82,8 +82,6 @@
     <!-- Use only the C1 compiler. The tests finish before C2 pays off, and need half the CPU time without it. -->
     <test.compilerLevel>1</test.compilerLevel>
     <test.jvm>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -XX:TieredStopAtLevel=${test.compilerLevel} -Xmx1g</test.jvm>
-    <!-- The agents in integration tests run for only seconds. These options use more memory and save a tenth of their CPU time. -->
-    <agent.jvm>-XX:+UseTransparentHugePages -XX:CompileThresholdScaling=2 -XX:NewSize=16m -Xms48m</agent.jvm>
     <!-- Enables the default errors of Error Prone and NullAway, and disables their warnings. This must be a single argument. -->
     <error-prone>-Xplugin:ErrorProne -XepDisableAllWarnings -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</error-prone>
   </properties>
@@ -398,7 +396,6 @@
             <summaryFile>${registry.reports}/${project.artifactId}/failsafe-summary.xml</summaryFile>
             <systemPropertyVariables>
               <registry.home>${registry.home}</registry.home>
-              <registry.javaOptions>${agent.jvm}</registry.javaOptions>
             </systemPropertyVariables>
           </configuration>
         </plugin>

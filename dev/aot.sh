@@ -1,8 +1,7 @@
 #!/bin/sh
 # Creates the ahead-of-time (AOT) caches of the distribution in $1. A cache contains loaded and linked classes and
 # shortens startup. Each one comes from a training run:
-#   lib/server.aot   one of three servers, which acts as both follower and leader
-#   lib/client.aot   a client agent, which loads a third fewer classes
+#   lib/agent.aot    one of three servers, which acts as both follower and leader
 #   lib/cli.aot      a selection of CLI commands
 # The launcher uses a cache only with the JDK named in the cache's .jdk file. AOT=no skips the caches. A failure prints
 # one line and does not fail the build, because the agent also starts without a cache.
@@ -21,7 +20,7 @@ trap 'if [ -n "$trained$others" ]; then kill -9 $trained $others; fi 2>/dev/null
 trap 'exit 130' INT TERM
 
 remove_caches() {
-    for name in server client cli; do
+    for name in agent cli; do
         rm -f "$home/lib/$name.aot" "$home/lib/$name.aot.config" "$home/lib/$name.aot.jdk"
     done
 }
@@ -77,11 +76,11 @@ service {
   }
 }
 EOF
-agent server "$http" "-XX:AOTCacheOutput=$home/lib/server.aot" -server -bootstrap-expect 3
+agent agent "$http" "-XX:AOTCacheOutput=$home/lib/agent.aot" -server -bootstrap-expect 3
 server=$!
-agent client $((http + 30)) "-XX:AOTCacheOutput=$home/lib/client.aot"
+agent client $((http + 30)) ""
 client=$!
-trained="$server $client"
+trained=$server others=$client
 for other in 1 2; do
     agent "other$other" $((http + other * 10)) "" -server -bootstrap-expect 3
     others="$others $!"
@@ -121,7 +120,7 @@ has_leader() {
     kill -0 "$1" 2>/dev/null || skip "the agent did not start: $(last_log_line "$3")"
     leader=$(curl -sf -m 2 "http://127.0.0.1:$2/v1/status/leader") && [ "$leader" != '""' ]
 }
-await "no leader was elected" has_leader "$server" "$http" server
+await "no leader was elected" has_leader "$server" "$http" agent
 await "no leader was elected" has_leader "$client" $((http + 30)) client
 
 # Sends a request and ignores the response.
@@ -142,7 +141,7 @@ use() {
     call -X PUT -d one "$api/kv/aot/key"
     call -X PUT -d '{"Name":"aot","TTL":"30s"}' "$api/session/create"
     for path in agent/self agent/members agent/services agent/checks catalog/nodes catalog/services catalog/service/web \
-        'health/service/web?passing' health/node/server health/state/any 'kv/aot/key' 'kv/aot?recurse' session/list status/peers \
+        'health/service/web?passing' health/node/agent health/state/any 'kv/aot/key' 'kv/aot?recurse' session/list status/peers \
         'health/service/web?index=1&wait=1s' 'kv/aot/key?index=1000000&wait=1s' 'agent/metrics'; do
         call "$api/$path"
     done
@@ -171,15 +170,15 @@ for port in "$http" $((http + 30)); do
     call -X DELETE "$api/kv/aot?recurse"
 done
 
-# Each JVM writes its cache when it exits.
+# The JVM writes its cache when it exits.
 # shellcheck disable=SC2086
 kill -TERM $trained
 have_exited() {
-    ! kill -0 "$server" 2>/dev/null && ! kill -0 "$client" 2>/dev/null
+    ! kill -0 "$server" 2>/dev/null
 }
 await "the training run did not exit" have_exited
 trained=
-for name in server client cli; do
+for name in agent cli; do
     made=$home/lib/$name.aot
     [ -s "$made" ] || skip "the training run wrote no cache: $(last_log_line "$name")"
     printf '%s\n' "$jdk_build" >"$made.jdk"

@@ -15,7 +15,7 @@ export SOURCE_DATE_EPOCH
 
 rm -rf "$out"
 mkdir -p "$out"
-if [ "${AOT-}" != no ] && ! [ -e "$home/lib/server.aot" ]; then
+if [ "${AOT-}" != no ] && ! [ -e "$home/lib/agent.aot" ]; then
     echo "the AOT caches are missing; see the error above. Try again, or set AOT=no to build packages without them" >&2
     exit 1
 fi
@@ -66,8 +66,7 @@ cp -Rp "$home/runtime" "$agent/$lib"
 cp -Rp "$home/lib/native" "$agent/$lib/lib"
 launcher_files "$agent/$lib/lib"
 libraries registry-cli "$agent/$lib/lib"
-# Omit the client agent's AOT cache, which would be a quarter of the package.
-find "$home/lib" -name '*.aot*' ! -name 'client.*' -exec cp -p {} "$agent/$lib/lib" \;
+find "$home/lib" -name '*.aot*' -exec cp -p {} "$agent/$lib/lib" \;
 for jar in $(jars_of registry-cli.jar); do
     cp -p "$home/lib/$jar" "$agent/$lib/lib"
 done

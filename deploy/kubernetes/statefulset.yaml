@@ -76,7 +76,7 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 5
             failureThreshold: 2
-          # By default, the heap is limited to half of the memory limit, up to 512 MB.
+          # By default, the heap is limited to half of the memory limit.
           # There is no CPU limit, because throttling delays Raft heartbeats.
           resources:
             requests: {cpu: 250m, memory: 1Gi}

@@ -2038,7 +2038,7 @@ paths:
       description: |-
         Verifies the archive and then atomically replaces the cluster's data, including the catalog, the KV store,
         sessions, prepared queries and ACLs. All indexes increase, so every
-        blocking query returns. The archive can be up to 512 MiB in size. Consul snapshots are also accepted. For a
+        blocking query returns. Consul snapshots are also accepted. For a
         Consul snapshot, the response lists the imported and skipped entries.
 
         Required ACL: `acl:write`.
@@ -3860,7 +3860,7 @@ components:
         text/plain:
           schema: {type: string}
     TooLarge:
-      description: The request body exceeds its size limit. By default, the limit is 512 KiB for a KV value, 1 MiB for a transaction, and 2 MiB for any other JSON body. The limit for a snapshot is 512 MiB.
+      description: The request body exceeds its size limit. By default, the limit is 512 KiB for a KV value, 1 MiB for a transaction, and 2 MiB for any other JSON body.
       content:
         text/plain:
           schema: {type: string}

@@ -77,9 +77,9 @@ for_java() {
     fi
 }
 
-# Sets the maximum heap size to $1. The other arguments are JVM flags, which must not contain spaces.
+# Selects the serial collector with a small heap of at most $1. The other arguments are JVM flags, without spaces.
 set_heap() {
-    jvm_flags="-Xmx$1"
+    jvm_flags="-XX:+UseSerialGC -XX:MaxNewSize=24m -Xmx$1"
     shift
     jvm_flags="$jvm_flags $*"
 }
@@ -130,7 +130,7 @@ exec_java() {
     #    loading locale data. Together they save 3 MB and 0.2 s of CPU time.
     run=exec
     [ $$ != 1 ] || run=run_as_child
-    $run "$java" -XX:+UseSerialGC -Xms16m -XX:MaxNewSize=24m -XX:-UseBASE64Intrinsics \
+    $run "$java" -Xms16m -XX:-UseBASE64Intrinsics \
         -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTReplayTraining -XX:ArchiveRelocationMode=0 $jvm_flags \
         ${cache:+"-XX:AOTCache=$cache"} -Xlog:aot=off -Xlog:cds=off \
         --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \

@@ -247,8 +247,7 @@ public final class AgentProcess implements AutoCloseable {
         command.addAll(setup.arguments);
         var builder = new ProcessBuilder(command);
         Launcher.removeConsulVariables(builder);
-        builder.environment()
-                .put("REGISTRY_JAVA_OPTS", System.getProperty("registry.javaOptions", ""));
+
         builder.environment().putAll(setup.environment);
         try {
             Process started = process.start(builder);

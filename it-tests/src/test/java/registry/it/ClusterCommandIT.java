@@ -76,8 +76,7 @@ final class ClusterCommandIT {
             builder.command().addAll(List.of("test-cluster", "-servers=1", "-clients=0"));
             Launcher.removeConsulVariables(builder);
             builder.environment().put("TMPDIR", temp.toString());
-            builder.environment()
-                    .put("REGISTRY_JAVA_OPTS", System.getProperty("registry.javaOptions", ""));
+
             Process process = builder.redirectError(Redirect.INHERIT).start();
             return new Cluster(process, JSON.readTree(process.inputReader().readLine()), temp);
         }

@@ -165,11 +165,13 @@ final class HttpFloodIT {
         server =
                 AgentProcess.agent()
                         .ports(ports)
+                        .environment("REGISTRY_HEAP", "512m")
                         .denyByDefault("initial_management", "root")
                         .start();
         client =
                 AgentProcess.agent()
                         .denyByDefault("agent", "root")
+                        .environment("REGISTRY_HEAP", "256m")
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")

@@ -88,42 +88,23 @@ class LauncherIT {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "agent -server, c1, server",
-        "agent -dev, c2, server",
-        "agent -config-dir CONFIG, c1, server",
-        "agent -data-dir CONFIG, c1, client",
-        "members, c1, cli"
-    })
-    void aotCacheMatchesLauncherFlags(String command, String compiler, String cache)
+    @CsvSource({"agent, 256m, agent", "agent, 512g, agent", "members, 1g, cli"})
+    void aotCacheMatchesLauncherFlags(String command, String memory, String cache)
             throws Exception {
-        Files.writeString(dir.resolve("server.json"), "{\"server\": true}");
         assertThat(HOME.resolve("lib/" + cache + ".aot")).exists();
         Map<String, String> variables =
                 Map.of(
                         "REGISTRY_JAVA_OPTS",
-                        "-XX:AOTMode=on -XX:+PrintFlagsFinal -version",
-                        "REGISTRY_COMPILER",
-                        compiler);
-        Result result = run(HOME, variables, command.replace("CONFIG", dir.toString()).split(" "));
+                        "-XX:AOTMode=on -XX:+PrintFlagsFinal -XX:MaxRAM=" + memory + " -version");
+        Result result = run(HOME, variables, command);
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out()).containsPattern("AOTCache += .*" + cache + "\\.aot");
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "agent -config-dir CONFIG, '', 512",
-        "agent -config-dir CONFIG, 300m, 300",
-        "agent, '', 256",
-        "agent, 300m, 300"
-    })
-    void choosesHeapSizeByRoleUnlessOverridden(String command, String heap, int megabytes)
+    @CsvSource({"1g, '', 512", "24g, '', 12288", "24g, 300m, 300"})
+    void heapIsHalfOfTheMemoryUnlessOverridden(String memory, String heap, int megabytes)
             throws Exception {
-        // Kubernetes mounts the files of a ConfigMap as symlinks.
-        Path data = Files.createDirectories(dir.resolve("mounted"));
-        Files.writeString(data.resolve("server.json"), "{\"server\": true}");
-        Path config = Files.createDirectories(dir.resolve("config"));
-        Files.createSymbolicLink(config.resolve("server.json"), data.resolve("server.json"));
         Result result =
                 run(
                         HOME,
@@ -131,8 +112,8 @@ class LauncherIT {
                                 "REGISTRY_HEAP",
                                 heap,
                                 "REGISTRY_JAVA_OPTS",
-                                "-XX:+PrintFlagsFinal -version"),
-                        command.replace("CONFIG", config.toString()).split(" "));
+                                "-XX:+PrintFlagsFinal -XX:MaxRAM=" + memory + " -version"),
+                        "agent");
         assertThat(result.out())
                 .containsPattern(" MaxHeapSize += " + ((long) megabytes << 20) + " ");
     }
@@ -173,11 +154,7 @@ class LauncherIT {
     @Test
     void disablesVulnerableBase64DecoderOfC2() throws Exception {
         Map<String, String> variables =
-                Map.of(
-                        "REGISTRY_JAVA_OPTS",
-                        "-XX:+PrintFlagsFinal -version",
-                        "REGISTRY_COMPILER",
-                        "c2");
+                Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version");
         assertThat(run(HOME, variables, "agent").out())
                 .containsPattern("UseBASE64Intrinsics += false");
     }
@@ -191,13 +168,6 @@ class LauncherIT {
         assertThat(run(HOME, german, "agent").out().lines())
                 .contains("LC_ALL=C.UTF-8")
                 .doesNotContain("LANGUAGE=de");
-    }
-
-    @Test
-    void rejectsUnknownCompiler() throws Exception {
-        Result result = run(HOME, Map.of("REGISTRY_COMPILER", "c3"), "agent");
-        assertThat(result.code()).isOne();
-        assertThat(result.err()).contains("invalid REGISTRY_COMPILER \"c3\": expected c1 or c2");
     }
 
     @Test

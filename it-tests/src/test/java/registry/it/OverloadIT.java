@@ -104,7 +104,6 @@ final class OverloadIT {
 
     /**
      * Downloads the whole tree and returns its size in bytes. Fails if the response is truncated.
-     * Retries on 503, because concurrent large reads are limited per client address.
      */
     private static long downloadTree(AgentProcess agent) {
         var size = new AtomicLong();
@@ -121,10 +120,9 @@ final class OverloadIT {
                     }
                 };
         try {
-            RegistryClient.Response response;
-            do {
-                response = agent.client().download("/v1/kv/tree/?recurse", counted);
-            } while (response.status() == 503);
+            RegistryClient.Response response =
+                    agent.client().download("/v1/kv/tree/?recurse", counted);
+
             assertThat(response.status()).as(response::text).isEqualTo(200);
             return size.get();
         } catch (IOException e) {

@@ -230,6 +230,7 @@ final class UnauthenticatedLoadIT {
 
     private static AgentProcess.Builder agent(int[] ports, DatagramSocket silentRecursor) {
         return AgentProcess.agent()
+                .environment("REGISTRY_HEAP", "512m")
                 .ports(ports)
                 .denyByDefault("initial_management", "root")
                 .with("recursors", List.of("127.0.0.1:" + silentRecursor.getLocalPort()));

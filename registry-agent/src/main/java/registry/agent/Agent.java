@@ -31,7 +31,6 @@ import registry.agent.metrics.Metrics;
 import registry.agent.metrics.ProcessMetrics;
 import registry.agent.metrics.StateGauges;
 import registry.agent.metrics.StatsdReporter;
-import registry.agent.process.HeapTrimmer;
 import registry.agent.process.Shutdown;
 import registry.agent.process.Signals;
 import registry.agent.process.SystemdStatus;
@@ -277,7 +276,6 @@ public final class Agent implements AgentControl, AutoCloseable {
             log.info("web UI available: url={}/ui/", api.address());
         }
         status.ready(api == null ? null : api.client(), this::describe);
-        HeapTrimmer.start();
     }
 
     /**

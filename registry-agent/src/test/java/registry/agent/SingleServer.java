@@ -34,7 +34,8 @@ public final class SingleServer implements AutoCloseable {
                             builder.nodeId = nodeId;
                             builder.address = "10.0.0.1";
                             builder.options =
-                                    ServerConfig.Options.of(options -> options.raftMultiplier = 1);
+                                    ServerConfig.Options.of(
+                                            options -> options.electionTimeoutMillis = 300);
                             builder.acl = acl;
                         });
         server =

@@ -1,16 +1,16 @@
 package registry.rpc;
 
-import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
-import registry.common.limit.MemoryPool;
 
 /**
  * A handoff between the thread that generates a streaming body and an RPC client that fetches it
@@ -30,47 +30,47 @@ public final class ChunkWriter {
     private static final long CLIENT_TIMEOUT_SECONDS = 120;
     private static final int CHUNK_BYTES = 128 << 10;
 
-    /** The memory of a response that is being sent or received: two chunks and smaller buffers. */
+    /** The memory of a response that is being sent: two chunks and smaller buffers. */
     private static final int STREAM_BYTES = 2 * CHUNK_BYTES + (64 << 10);
 
     private static final Chunk EMPTY = new Chunk(new byte[0], false);
 
     private final SynchronousQueue<Chunk> chunks = new SynchronousQueue<>();
+    private final CountDownLatch firstRead = new CountDownLatch(1);
     private volatile @Nullable Exception failure;
 
     /**
      * Generates the body and passes it to {@link #read} in chunks. Blocks until the client has
      * fetched the last chunk, an error occurs, or the wait for the client times out.
      *
-     * @param client the key for the per-client quota
+     * @param quota limits the memory of the bodies that are being generated
+     * @param client the key in that quota
      */
-    public void write(Object client, StreamingBody content) {
-        Chunk end = new Chunk(new byte[0], true);
+    public void write(ClientQuota quota, Object client, StreamingBody content) {
         try {
-            // Hand over an empty chunk first, which blocks until the client starts fetching. This
-            // way, a response that is never fetched does not count against the quota.
-            add(EMPTY);
-            try (var _ = MemoryPool.RPC_STREAMS.reserve(client, streamBytes(content))) {
-                var out = new BufferedOutputStream(new ChunkOutputStream(), CHUNK_BYTES);
+            // A response that is never fetched must not count against the quota.
+            if (!firstRead.await(CLIENT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                return;
+            }
+            try (var _ = quota.acquire(client, streamBytes(content))) {
+                var out = new ChunkOutputStream();
                 content.writeTo(out);
-                out.flush();
+                out.handOver(true);
             }
         } catch (InterruptedException e) {
             failure = ClientQuota.exhausted();
-            end = EMPTY;
         } catch (IOException | RuntimeException e) {
             failure = e;
-            end = EMPTY;
-        }
-        try {
-            add(end);
-        } catch (IOException e) {
-            failure = e;
+            try {
+                add(EMPTY); // Wakes a waiting reader.
+            } catch (IOException notFetched) {
+                // The next read reports the failure.
+            }
         }
     }
 
     /** Returns the memory that is needed while a body is streamed, in bytes. */
-    public static long streamBytes(StreamingBody content) {
+    private static long streamBytes(StreamingBody content) {
         byte[] whole = content.bytes();
         return STREAM_BYTES + (whole == null ? 0L : whole.length);
     }
@@ -87,6 +87,13 @@ public final class ChunkWriter {
     }
 
     private final class ChunkOutputStream extends OutputStream {
+        private final ByteBuffer buffer = ByteBuffer.allocate(CHUNK_BYTES);
+
+        void handOver(boolean last) throws IOException {
+            add(new Chunk(Arrays.copyOf(buffer.array(), buffer.position()), last));
+            buffer.clear();
+        }
+
         @Override
         public void write(int b) throws IOException {
             write(new byte[] {(byte) b}, 0, 1);
@@ -95,12 +102,13 @@ public final class ChunkWriter {
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
             int end = from + length;
-            for (int start = from; start < end; start += CHUNK_BYTES) {
-                add(
-                        new Chunk(
-                                Arrays.copyOfRange(
-                                        bytes, start, Math.min(end, start + CHUNK_BYTES)),
-                                false));
+            for (int start = from; start < end; ) {
+                if (!buffer.hasRemaining()) {
+                    handOver(false);
+                }
+                int count = Math.min(end - start, buffer.remaining());
+                buffer.put(bytes, start, count);
+                start += count;
             }
         }
     }
@@ -113,6 +121,7 @@ public final class ChunkWriter {
      * @throws IOException if the body could not be generated for any other reason
      */
     public Chunk read() throws IOException, InterruptedException {
+        firstRead.countDown();
         Chunk ready = failure == null ? chunks.poll(POLL_TIMEOUT_SECONDS, TimeUnit.SECONDS) : null;
         if (failure instanceof ApiException apiError) {
             throw apiError;

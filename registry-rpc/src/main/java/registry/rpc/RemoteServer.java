@@ -16,7 +16,7 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.ClientQuota;
 import registry.common.util.ByteArrays;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
@@ -40,9 +40,6 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private static final long ENQUEUE_TIMEOUT_MILLIS = 1_000;
 
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
-
-    /** The size up to which a request's own reservation also covers its encoded copy. */
-    private static final int MAX_UNCOUNTED_BYTES = 1 << 10;
 
     private static final AtomicLong IDS = new AtomicLong();
 
@@ -136,29 +133,13 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                 new RpcCodec.RpcRequest(
                                 forwards, leaderWaitMillis, id, retryState.requestId(), request)
                         .bytes();
-        boolean isCounted = body.length > MAX_UNCOUNTED_BYTES && !request.client().isEmpty();
-        try (var _ =
-                isCounted
-                        ? MemoryPool.FORWARDED_REQUESTS.reserve(request.client(), body.length)
-                        : null) {
-            return send(connection, id, body, request, retryState, leaderWaitMillis);
-        }
-    }
-
-    private ApiResponse send(
-            PeerConnection connection,
-            long id,
-            byte[] body,
-            ServerRequest request,
-            RetryState retryState,
-            int leaderWaitMillis)
-            throws InterruptedException {
         boolean isWrite = request.isWrite();
         long blockingMillis =
                 request.minIndex() == 0 ? 0 : Math.max(0, request.maxWait().toMillis());
         long timeoutMillis =
                 (isWrite ? WRITE_TIMEOUT_MILLIS : blockingMillis + blockingMillis / 16)
                         + leaderWaitMillis
+                        + ClientQuota.QUEUE_TIMEOUT.toMillis()
                         + TIMEOUT_MARGIN_MILLIS;
         CompletableFuture<byte[]> response =
                 connection.call(

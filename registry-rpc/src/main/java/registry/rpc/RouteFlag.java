@@ -69,13 +69,8 @@ public enum RouteFlag {
      * or {@code ?hash}) or to stream the log.
      */
     WAITS,
-    /**
-     * The route takes check results. It has its own memory pool, which other routes cannot fill.
-     */
+    /** The route takes check results. Small ones never wait behind other writes. */
     CHECK_UPDATE,
-
-    /** The route serves probes. Without {@code ?dc} it never waits, so it reserves no memory. */
-    PROBE,
 
     /** The route may be called very frequently, so it bypasses Javalin to reduce overhead. */
     FREQUENT

@@ -322,6 +322,7 @@ public record ServerRequest(
     /** Returns the estimated heap size of the name, token, parameters and body, in bytes. */
     public long heapBytes() {
         long bytes = Strings.heapBytes(name) + Strings.heapBytes(token()) + body.length;
+        bytes += 2L * (client.length() + route.name().length());
         for (Map.Entry<String, List<String>> param : params.entrySet()) {
             for (String value : param.getValue()) {
                 bytes += Strings.heapBytes(param.getKey()) + Strings.heapBytes(value);

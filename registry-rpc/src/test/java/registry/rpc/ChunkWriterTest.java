@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import registry.common.limit.ClientQuota;
 
 class ChunkWriterTest {
     /**
@@ -13,8 +14,10 @@ class ChunkWriterTest {
      */
     private static final int UNFETCHED_RESPONSES = 64;
 
-    private static Thread startWriter(ChunkWriter writer) {
-        return Thread.startVirtualThread(() -> writer.write("client", out -> out.write(7)));
+    private final ClientQuota quota = new ClientQuota(1 << 20, 1 << 20);
+
+    private Thread startWriter(ChunkWriter writer) {
+        return Thread.startVirtualThread(() -> writer.write(quota, "client", out -> out.write(7)));
     }
 
     /**
@@ -41,7 +44,7 @@ class ChunkWriterTest {
                 chunk = fetched.read();
             }
             assertThat(chunk.bytes()).containsExactly(7);
-            assertThat(fetched.read().last()).isTrue();
+            assertThat(chunk.last()).isTrue();
         } finally {
             unread.forEach(Thread::interrupt);
         }

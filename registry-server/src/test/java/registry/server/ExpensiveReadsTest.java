@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.common.limit.ClientQuota;
+import registry.common.limit.ExpensiveWork;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.rpc.acl.Authorizer;
@@ -73,7 +74,7 @@ class ExpensiveReadsTest {
      * many concurrent reads from that client.
      */
     private static ClientQuota.Permit occupy() throws InterruptedException {
-        return ClientQuota.LONG_READS_PER_CLIENT.acquire(FLOODER, Long.MAX_VALUE);
+        return ExpensiveWork.BY_CLIENT.acquire(FLOODER, Long.MAX_VALUE);
     }
 
     static Stream<ServerRequest> expensiveReads() {

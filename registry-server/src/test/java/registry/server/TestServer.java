@@ -154,7 +154,7 @@ public final class TestServer implements AutoCloseable {
                             builder.nodeName = "n1";
                             builder.options =
                                     ServerConfig.Options.of(options -> {
-                                        options.raftMultiplier = 1;
+                                        options.electionTimeoutMillis = 300;
                                         options.raftSnapshotBytes = 1 << 20;
                                     });
                             builder.reconnectTimeout = RECONNECT_TIMEOUT;

@@ -84,7 +84,7 @@ record GoValue(String path, JsonNode json) {
     }
 
     private byte[] bytes(String encoded) {
-        String text = encoded.replaceAll("[\\r\\n]", "");
+        String text = encoded.replace("\r", "").replace("\n", "");
         try {
             byte[] bytes = Base64.getDecoder().decode(text);
             if (text.length() % 4 != 0) {

@@ -7,12 +7,18 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 import registry.it.Node;
@@ -92,6 +98,64 @@ final class FullHeapIT {
             client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT);
             await().atMost(TIMEOUT)
                     .until(() -> client.put("/v1/kv/fill/new", value, TIMEOUT).isOk());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"s1", "c1"})
+    void restartsWithAllAcceptedChecksAtTheirLargestOutput(String name) throws Exception {
+        try (Cluster cluster =
+                Cluster.of(1).clients(1).environment("REGISTRY_HEAP", "128m").start()) {
+            Node agent = cluster.node(name);
+            var checks = Collections.nCopies(8, Map.of("TTL", "24h"));
+            List<String> accepted = new ArrayList<>();
+            while (true) {
+                byte[] service =
+                        JSON.writeValueAsBytes(
+                                Map.of("Name", "s" + accepted.size(), "Checks", checks));
+                RegistryClient.Response response =
+                        agent.client().put("/v1/agent/service/register", service, TIMEOUT);
+                if (!response.isOk()) {
+                    assertThat(response.text())
+                            .contains("not enough heap memory", "REGISTRY_HEAP=");
+                    break;
+                }
+                accepted.add("s" + accepted.size());
+            }
+            String update =
+                    JSON.writeValueAsString(
+                            Map.of("Status", "passing", "Output", "\u0100" + "a".repeat(5_000)));
+            for (String service : accepted) {
+                for (int n = 1; n <= checks.size(); n++) {
+                    put(
+                            agent.client(),
+                            "/v1/agent/check/update/service:" + service + ":" + n,
+                            update);
+                }
+            }
+            var results = JSON.readTree(agent.client().get("/v1/agent/checks", TIMEOUT).body());
+            assertThat(results.findValuesAsText("Status")).containsOnly("passing");
+            assertThat(results.findValuesAsText("Output"))
+                    .anyMatch(output -> output.length() > 4_000)
+                    .anyMatch(output -> output.length() < 1_000);
+
+            agent.kill();
+            agent.restart();
+            assertThat(
+                            JSON.readTree(agent.client().get("/v1/agent/services", TIMEOUT).body())
+                                    .fieldNames())
+                    .toIterable()
+                    .containsExactlyInAnyOrderElementsOf(accepted);
+            put(agent.client(), "/v1/agent/check/warn/service:s0:1", "");
+            await().atMost(TIMEOUT)
+                    .until(() ->
+                            agent.client()
+                                    .get("/v1/health/checks/s0", TIMEOUT)
+                                    .text()
+                                    .contains("warning"));
+            put(agent.client(), "/v1/agent/service/maintenance/s0?enable=true", "");
+            put(agent.client(), "/v1/agent/service/deregister/s0", "");
+            put(agent.client(), "/v1/agent/service/register", "{\"Name\": \"new\"}");
         }
     }
 

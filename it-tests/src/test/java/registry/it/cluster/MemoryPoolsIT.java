@@ -9,11 +9,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -26,10 +24,9 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Fills each memory pool of a leader and a client agent, and then all pools together, at the
- * default heap size. Both agents must keep serving probes and check results, and must recover
- * afterward. The leader must keep its leadership, unless a garbage collection pauses it for so long
- * that its followers time out.
+ * Fills each memory budget of a leader and a client agent, and then all budgets together, with a
+ * small heap. Both agents must keep serving probes and check results, and must recover afterward.
+ * The leader must keep its leadership.
  *
  * <p>{@code -Dmemory.only=REGEX} selects rounds by name, such as {@code all/leader/unread}, and
  * {@code -Dmemory.seconds=N} sets how long each round holds its connections.
@@ -43,27 +40,23 @@ final class MemoryPoolsIT {
     private static final String ROUNDS = System.getProperty("memory.only", ".*");
     private static final byte[] LARGE_VALUE = new byte[512 << 10];
 
-    private static final Pattern GC_PAUSE =
-            Pattern.compile("\\] GC\\(\\d+\\) Pause .* (\\d+)\\.\\d+ms");
-
-    /** The default election timeout minus the heartbeat interval. No shorter pause times out. */
-    private static final int MIN_PAUSE_FOR_ELECTION_MILLIS = 500 - 125;
-
     @AutoClose private Cluster cluster;
     private Node leader;
     private Node client;
-    private final List<String> unexplainedElections = new ArrayList<>();
+    private final List<String> elections = new ArrayList<>();
 
     @BeforeEach
     void start() {
-        String javaOptions = System.getProperty("registry.javaOptions", "") + " -Xlog:gc";
         cluster =
                 Cluster.of(3)
                         .clients(1)
                         .onLoopback()
                         .with("acl", Map.of("enabled", true, "default_policy", "allow"))
-                        .environment("REGISTRY_JAVA_OPTS", javaOptions)
-                        .start();
+                        .environment("REGISTRY_HEAP", "512m")
+                        .environment("REGISTRY_JAVA_OPTS", "-Xlog:gc")
+                        .prepare();
+        cluster.node("c1").agent().environment("REGISTRY_HEAP", "256m");
+        cluster.restart(cluster.nodes());
         leader = cluster.awaitLeader();
         client = cluster.node("c1");
     }
@@ -85,7 +78,7 @@ final class MemoryPoolsIT {
             runRounds(attack.name(), List.of(attack));
         }
         runRounds("all", attacks);
-        assertThat(unexplainedElections).isEmpty();
+        assertThat(elections).isEmpty();
     }
 
     private void runRounds(String name, List<MemoryAttack> attacks) throws Exception {
@@ -109,7 +102,6 @@ final class MemoryPoolsIT {
             throws Exception {
         System.out.println(Instant.now() + " memory pools: " + round);
         String term = raftStat("term");
-        int logOffset = leader.agent().log().length();
         try (var running = new MemoryAttack.Running()) {
             for (MemoryAttack attack : attacks) {
                 running.start(
@@ -138,25 +130,10 @@ final class MemoryPoolsIT {
                     get(target, "/v1/kv/large");
                     get(target, "/v1/kv/probe?stale&index=999999999&wait=1ms");
                 });
-        boolean hadElection = !raftStat("term").equals(term);
-        String log = leader.agent().log();
-        if (hadElection) {
-            int pauseMillis = longestPauseMillis(log.substring(logOffset));
-            String election = "%s: election, longest pause %d ms".formatted(round, pauseMillis);
-            System.out.println(election);
-            if (pauseMillis < MIN_PAUSE_FOR_ELECTION_MILLIS) {
-                unexplainedElections.add(election);
-            }
+        if (!raftStat("term").equals(term)) {
+            elections.add(round);
         }
-        assertThat(log).as(round).doesNotContain("member failed");
-    }
-
-    private static int longestPauseMillis(String log) {
-        return GC_PAUSE.matcher(log)
-                .results()
-                .mapToInt(pause -> Integer.parseInt(pause.group(1)))
-                .max()
-                .orElse(0);
+        assertThat(leader.agent().log()).as(round).doesNotContain("member failed");
     }
 
     private void assertEssentialRequestsWork(Node target) throws Exception {
@@ -183,34 +160,6 @@ final class MemoryPoolsIT {
         assertThat(cluster.unexpectedlyExitedNodes()).as(cluster::logTails).isEmpty();
     }
 
-    @Test
-    void restartsWithAllAcceptedChecksAtTheirLargestOutput() throws Exception {
-        byte[] update =
-                Json.write(Map.of("Status", "passing", "Output", "\u0100" + "a".repeat(60_000)));
-        var checks = Collections.nCopies(128, Map.of("TTL", "24h", "OutputMaxSize", 1 << 20));
-        List<String> accepted = new ArrayList<>();
-        RegistryClient.Response response;
-        while ((response = tryRegister(leader, "s" + accepted.size(), checks)).isOk()) {
-            accepted.add("s" + accepted.size());
-            for (int n = 1; n <= checks.size(); n++) {
-                put(
-                        leader,
-                        "/v1/agent/check/update/service:" + accepted.getLast() + ":" + n,
-                        update);
-            }
-        }
-        assertThat(response.text()).contains("not enough heap memory");
-
-        leader.kill();
-        leader.restart();
-        assertThat(Json.tree(get(leader, "/v1/agent/services").getBytes(UTF_8)).fieldNames())
-                .toIterable()
-                .containsExactlyInAnyOrderElementsOf(accepted);
-        put(leader, "/v1/agent/check/fail/service:s0:1", new byte[0]);
-        await().atMost(TIMEOUT)
-                .until(() -> get(client, "/v1/health/checks/s0").contains("critical"));
-    }
-
     private String raftStat(String name) throws Exception {
         JsonNode value =
                 Json.tree(get(leader, "/v1/agent/self").getBytes(UTF_8)).at("/Stats/raft/" + name);
@@ -219,13 +168,9 @@ final class MemoryPoolsIT {
     }
 
     private static void register(Node agent, String name, List<?> checks) throws Exception {
-        assertOk(tryRegister(agent, name, checks));
-    }
 
-    private static RegistryClient.Response tryRegister(Node agent, String name, List<?> checks)
-            throws Exception {
         byte[] service = Json.write(Map.of("Name", name, "Checks", checks));
-        return agent.client().put("/v1/agent/service/register", service, TIMEOUT);
+        put(agent, "/v1/agent/service/register", service);
     }
 
     private static void put(Node agent, String path, byte[] body) throws Exception {

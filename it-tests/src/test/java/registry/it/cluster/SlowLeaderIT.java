@@ -18,10 +18,10 @@ import registry.it.NodeLogs;
 @ExtendWith(NodeLogs.class)
 final class SlowLeaderIT {
     /**
-     * The latency in each direction. A round trip takes longer than the election timeout of 500 ms,
-     * but not long enough for the leader to step down.
+     * The latency in each direction. A round trip takes longer than the election timeout of one
+     * second, but not long enough for the leader to step down.
      */
-    private static final Duration LATENCY = Duration.ofMillis(260);
+    private static final Duration LATENCY = Duration.ofMillis(510);
 
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 

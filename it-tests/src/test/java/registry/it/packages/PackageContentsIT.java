@@ -34,7 +34,7 @@ final class PackageContentsIT {
             cp "$2"/lib/*.sh "$2/lib/registry-cli.jar" "$2/lib/registry-haproxy.jar" home/lib
             mkdir -p home/runtime/bin
             cp /bin/true home/runtime/bin/java
-            touch home/lib/server.aot home/lib/cli.aot home/lib/client.aot
+            touch home/lib/agent.aot home/lib/cli.aot
             sh dev/packages.sh home
             for package in target/packages/*.deb; do dpkg-deb --extract "$package" root; done
             """;
@@ -70,12 +70,11 @@ final class PackageContentsIT {
     /**
      * Verifies that the package contains every path that its launcher scripts refer to.
      *
-     * @param omitted the one path that the package intentionally lacks. For {@code registry}, this
-     *     is the optional AOT cache for client agents. For {@code registry-haproxy}, it is the
-     *     directory of RocksDB's libraries, which that program does not load.
+     * @param omitted the path that the package omits on purpose, or null. {@code registry-haproxy}
+     *     does not load RocksDB's libraries.
      */
     @ParameterizedTest
-    @CsvSource({"registry, lib/client.aot", "registry-haproxy, lib/native"})
+    @CsvSource({"registry,", "registry-haproxy, lib/native"})
     void packageContainsEveryFileThatItsLauncherNames(String program, String omitted)
             throws IOException {
         Path home = directory.resolve("root/usr/lib").resolve(program);
@@ -86,7 +85,7 @@ final class PackageContentsIT {
         assertThat(HOME_PATH.matcher(scripts).results().map(match -> match.group(1)).distinct())
                 .contains("lib/java.security")
                 .filteredOn(path -> !Files.exists(home.resolve(path)))
-                .containsExactly(omitted);
+                .containsExactlyElementsOf(Stream.ofNullable(omitted).toList());
     }
 
     @Test

@@ -13,7 +13,10 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryBudget;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFiles;
 import registry.rpc.ServerClient;
@@ -35,6 +38,11 @@ public final class CheckScheduler {
 
     private static final Duration JITTER_PER_CHECK = Duration.ofMillis(2);
 
+    /** The buffers of a running check, without its output. */
+    private static final int RUN_BYTES = 24 << 10;
+
+    private static final int HTTP2_RUN_BYTES = 96 << 10;
+
     /** A handle for a check that runs until it is stopped. */
     public interface Job {
         /** Stops the check. A result that is already being reported may still be delivered. */
@@ -55,6 +63,8 @@ public final class CheckScheduler {
     private final ClientTls skipVerifyTls;
     private final AtomicInteger waitingForFirstRun = new AtomicInteger();
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
+    private final ClientQuota runs =
+            new ClientQuota(MemoryBudget.LOCAL_STATE.bytes() / 8, Long.MAX_VALUE);
 
     /**
      * Creates a scheduler.
@@ -223,7 +233,7 @@ public final class CheckScheduler {
          * status cannot persist.
          */
         private CheckResult runCheck() throws InterruptedException {
-            try {
+            try (var _ = reserveBuffers()) {
                 return restricted ? TcpDialer.runRestricted(check, context) : check.run(context);
             } catch (RuntimeException | Error e) {
                 if (!unexpectedFailureLogged) {
@@ -231,6 +241,29 @@ public final class CheckScheduler {
                     log.error("check failed unexpectedly: check={}", definition.id(), e);
                 }
                 return CheckResult.critical("Check failed unexpectedly: " + e);
+            }
+        }
+
+        /**
+         * Waits for the memory of one run. Failing checks share one part of the quota, so hanging
+         * endpoints cannot keep the other checks from running. A long wait says nothing about the
+         * service, so it does not change the status.
+         */
+        private ClientQuota.@Nullable Permit reserveBuffers() throws InterruptedException {
+            long bytes =
+                    switch (definition.type()) {
+                        case "alias", "tcp" -> 0;
+                        case "grpc", "h2ping" -> HTTP2_RUN_BYTES;
+                        default -> RUN_BYTES + (long) outputMaxSize(definition);
+                    };
+            while (true) {
+                try {
+                    return bytes == 0 ? null : runs.acquire(failures > 0, bytes);
+                } catch (ApiException timedOut) {
+                    log.warn(
+                            "check is delayed because too many checks are running for this heap size: check={}",
+                            definition.id());
+                }
             }
         }
 

@@ -109,7 +109,8 @@ record ConfigBinder(
         Settings autopilot = settings.section("autopilot");
         return ServerConfig.Options.of(options -> {
             options.bootstrapExpect = bootstrapExpect(server);
-            options.raftMultiplier = settings.section("performance").getInt("raft_multiplier");
+            options.electionTimeoutMillis =
+                    1_000 * settings.section("performance").getInt("raft_multiplier");
             options.raftSnapshotBytes = settings.getLong("raft_snapshot_bytes");
             options.sessionTtlMin = settings.getDuration("session_ttl_min");
             options.autopilot =

@@ -35,7 +35,7 @@ public final class ConfigLoader {
     private static final String DEV_DEFAULTS =
             """
             {"server": true, "bind_addr": "127.0.0.1", "log_level": "DEBUG", "enable_debug": true,
-             "performance": {"raft_multiplier": 1}, "ui_config": {"enabled": true}}
+             "ui_config": {"enabled": true}}
             """;
 
     private final ConfigSources sources;

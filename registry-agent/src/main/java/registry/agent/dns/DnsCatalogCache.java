@@ -24,7 +24,7 @@ import registry.api.ServiceEntry;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.api.json.Strings;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
 import registry.common.util.BoundedCache;
 import registry.rpc.ApiResponse;
@@ -42,12 +42,6 @@ import registry.server.preparedquery.QueryEndpoint;
  * as its index is unchanged.
  */
 final class DnsCatalogCache {
-    /**
-     * The entries of all instances of this class. The size of an entry is estimated as the size of
-     * its key plus the size of the response that it was parsed from.
-     */
-    private static final BoundedCache<OwnedKey, Cached> CACHE =
-            new BoundedCache<>(MemoryPool.DNS_CACHE.size());
 
     private record OwnedKey(Object owner, Key key) {}
 
@@ -78,9 +72,13 @@ final class DnsCatalogCache {
     private final AgentConfig.Dns config;
     private final boolean mayBlock;
     private final boolean isRemote;
-    private final AgentCache remoteResponses = new AgentCache();
+    private final AgentCache remoteResponses;
     private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
+
     private final Object identity = new Object();
+
+    /** The parsed responses of all datacenters. An entry counts with the size of its response. */
+    private final BoundedCache<OwnedKey, Cached> parsed;
 
     /** The service names, keyed by the hex-encoded IP address of an instance. */
     @GuardedBy("this")
@@ -100,15 +98,20 @@ final class DnsCatalogCache {
      *     from memory throws {@link WouldBlockException}.
      */
     DnsCatalogCache(ServerClient serverClient, AgentConfig.Dns config, boolean mayBlock) {
-        this(serverClient, config, mayBlock, false);
+        this(serverClient, config, mayBlock, null);
     }
 
     private DnsCatalogCache(
-            ServerClient serverClient, AgentConfig.Dns config, boolean mayBlock, boolean isRemote) {
+            ServerClient serverClient,
+            AgentConfig.Dns config,
+            boolean mayBlock,
+            @Nullable DnsCatalogCache local) {
         this.serverClient = serverClient;
         this.config = config;
         this.mayBlock = mayBlock;
-        this.isRemote = isRemote;
+        isRemote = local != null;
+        remoteResponses = local == null ? new AgentCache() : new AgentCache(local.remoteResponses);
+        parsed = local == null ? new BoundedCache<>(MemoryBudget.AUXILIARY.bytes()) : local.parsed;
     }
 
     /** Returns whether the name is a known remote datacenter or the failover name {@code any}. */
@@ -129,7 +132,7 @@ final class DnsCatalogCache {
             throw WouldBlockException.INSTANCE;
         }
         try {
-            new DnsCatalogCache(serverClient.in(datacenter), config, true, true).nodes();
+            new DnsCatalogCache(serverClient.in(datacenter), config, true, this).nodes();
         } catch (ApiException e) {
             if (e.kind() != ApiException.Kind.REFUSED) {
                 throw e;
@@ -140,7 +143,7 @@ final class DnsCatalogCache {
     DnsCatalogCache forDatacenter(String datacenter) {
         return datacenters.computeIfAbsent(
                 datacenter,
-                name -> new DnsCatalogCache(serverClient.in(name), config, mayBlock, true));
+                name -> new DnsCatalogCache(serverClient.in(name), config, mayBlock, this));
     }
 
     /**
@@ -324,7 +327,7 @@ final class DnsCatalogCache {
     @SuppressWarnings("unchecked")
     private <T extends @Nullable Object> T getOrParse(
             Key key, ApiResponse reply, Supplier<T> parse) {
-        Cached cached = CACHE.get(new OwnedKey(identity, key));
+        Cached cached = parsed.get(new OwnedKey(identity, key));
         if (cached != null && cached.index() == reply.index()) {
             return (T) cached.value();
         }
@@ -333,7 +336,7 @@ final class DnsCatalogCache {
         // cache.
         if (value != null && !(value instanceof List<?> list && list.isEmpty())) {
             long keyBytes = Strings.heapBytes(key.name()) + Strings.heapBytes(key.zone());
-            CACHE.put(
+            parsed.put(
                     new OwnedKey(identity, key),
                     new Cached(reply.index(), value),
                     keyBytes + reply.body().length);

@@ -27,7 +27,7 @@ import registry.agent.metrics.Metrics;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.ConnectionLimiter;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 import registry.rpc.ServerClient;
@@ -60,8 +60,9 @@ public final class DnsServer implements AutoCloseable {
     private volatile DnsQueryHandler blockingHandler;
     private volatile DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
+    private final ClientQuota waitingQueries = MemoryBudget.AUXILIARY.newQuota();
     private final ConnectionLimiter<Socket> connections =
-            MemoryPool.DNS_CONNECTIONS.newLimiter(
+            MemoryBudget.AUXILIARY.newLimiter(
                     Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)),
                     Integer.MAX_VALUE,
                     DnsServer::closeQuietly);
@@ -161,7 +162,7 @@ public final class DnsServer implements AutoCloseable {
             // A UDP source address can be forged, so the shares are by kind of query instead. An
             // unresponsive recursor then cannot block catalog queries.
             ClientQuota.Permit permit =
-                    MemoryPool.DNS_QUERIES.tryReserve(
+                    waitingQueries.tryAcquire(
                             e == WouldBlockException.SLOW_QUERY ? "slow" : "catalog",
                             THREAD_BYTES + (long) BYTES_PER_PACKET_BYTE * question.packet().length);
             if (permit != null) {

@@ -1,8 +1,8 @@
 package registry.agent.http;
 
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.eclipse.jetty.http.HttpHeader;
@@ -13,13 +13,11 @@ import registry.agent.http.RouteMatch.Routed;
 import registry.agent.http.listener.ConnectionMemory;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
-import registry.common.limit.ClientQuota;
-import registry.common.limit.MemoryPool;
 import registry.rpc.RouteFlag;
 
 /**
- * The middleware that reads request bodies into memory. It enforces size limits, a minimum transfer
- * rate and a per-client memory quota. Reads block, so they must not run on a selector thread.
+ * The middleware that reads request bodies into memory. It enforces size limits and a minimum
+ * transfer rate. Reads block, so they must not run on a selector thread.
  */
 final class BodyReader {
     /**
@@ -34,21 +32,11 @@ final class BodyReader {
      */
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
-    /** The size after decoding up to which a body needs no reservation before it is read. */
+    /** The size up to which a body is read without checking the token first. */
     private static final int SMALL_BODY_BYTES = 4 << 10;
-
-    /** The value of {@link #SMALL_BODY_BYTES} for check updates, whose output has up to 4 KiB. */
-    private static final int SMALL_CHECK_UPDATE_BYTES = 16 << 10;
-
-    /** The copies of a write that exist until it is applied: bytes, strings, JSON and log entry. */
-    private static final int COPIES_PER_BODY = 6;
-
-    /** The copies of a body that is being read: the read buffer and a buffer that doubles. */
-    private static final int COPIES_WHILE_READING = 3;
 
     private static final int TXN_GROWTH_FACTOR = 16;
     private static final int MAX_TXN_GROWTH = 64 << 10;
-    private static final int CHUNK_BYTES = 16 << 10;
     private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /**
@@ -56,9 +44,6 @@ final class BodyReader {
      * ended.
      */
     private static final long MIN_BYTES_PER_SECOND = 1024;
-
-    /** The request attribute that holds the quota permit for the body. */
-    private static final String PERMIT_ATTRIBUTE = "registry.body";
 
     private final Limits limits;
     private final Dispatcher dispatcher;
@@ -113,22 +98,10 @@ final class BodyReader {
     }
 
     /**
-     * Releases the quota that the request body holds. This is called as soon as the handler
-     * returns, not when the request completes, because the client may take arbitrarily long to read
-     * the response.
-     */
-    static void release(Request request) {
-        if (request.getAttribute(PERMIT_ATTRIBUTE) instanceof ClientQuota.Permit permit) {
-            permit.close();
-        }
-    }
-
-    /**
-     * Reads the whole body. A large body counts toward the client's quota until {@link #release} is
-     * called or the request completes.
+     * Reads the whole body. Its buffer grows as bytes arrive, and is charged to the connection.
      *
-     * @throws ApiException if the body is too large or too slow, the token is denied, or the quota
-     *     is exhausted. Part of the body may remain unread.
+     * @throws ApiException if the body is too large or too slow, or the token is denied. Part of
+     *     the body may remain unread.
      */
     byte[] read(Request request, Routed routed, RequestMemory memory) throws IOException {
         Route route = routed.route();
@@ -138,56 +111,41 @@ final class BodyReader {
             throw tooLarge(route, contentLength);
         }
         int limit = limit(route);
-        InputStream in = Content.Source.asInputStream(request);
-        var body = new ByteArrayOutputStream();
-        var chunk =
-                new byte
-                        [contentLength < 0
-                                ? SMALL_BODY_BYTES
-                                : Math.clamp(contentLength, 1, CHUNK_BYTES)];
-        long startNanos = System.nanoTime();
-        long total = 0;
-        int smallBytes =
-                route.is(RouteFlag.CHECK_UPDATE) ? SMALL_CHECK_UPDATE_BYTES : SMALL_BODY_BYTES;
-        long bufferedBytes = contentLength < 0 ? smallBytes : Math.min(contentLength, CHUNK_BYTES);
-        // Jetty buffers an HTTP/2 body while this thread waits for memory or for the token.
+        // Jetty buffers an HTTP/2 body while this thread waits for the token.
         long unreadBytes =
                 DisconnectWatch.isHttp2(request)
                         ? Math.min(
                                 contentLength < 0 ? limit : contentLength,
                                 ConnectionMemory.HTTP2_STREAM_WINDOW_BYTES)
                         : 0;
-        long chargedBytes = COPIES_WHILE_READING * bufferedBytes + unreadBytes;
-        memory.charge(chargedBytes);
-        boolean hasPermit = false;
-        while (true) {
-            if (!hasPermit
-                    && decodedSize(route, Math.max(total, contentLength)) > smallBytes
-                    && contentLength <= limit) {
-                // Check the token first, so that the client does not upload a large body only to
-                // be denied.
-                dispatcher.authorizeEarly(routed);
-                long size = decodedSize(route, contentLength < 0 ? limit : contentLength);
-                ClientQuota.Permit permit =
-                        memory.reserve(
-                                MemoryPool.HTTP_BODIES, routed.client(), COPIES_PER_BODY * size);
-                request.setAttribute(PERMIT_ATTRIBUTE, permit);
-                Request.addCompletionListener(request, failure -> permit.close());
-                hasPermit = true;
+        // One spare byte lets the last read find the end of the body.
+        long maxCapacity = (contentLength < 0 ? limit : contentLength) + 1;
+        var body = new byte[(int) Math.min(maxCapacity, SMALL_BODY_BYTES)];
+        memory.charge(body.length + unreadBytes);
+        InputStream in = Content.Source.asInputStream(request);
+        long startNanos = System.nanoTime();
+        long total = 0;
+        boolean isAuthorized = false;
+        while (total <= limit + MAX_DRAINED_EXCESS_BYTES) {
+            long knownLength = Math.max(total, contentLength);
+            boolean isDraining = knownLength > limit;
+            if (!isAuthorized && !isDraining && knownLength > SMALL_BODY_BYTES) {
+                // The client should not upload a large body only to be denied.
+                try (var _ = memory.interruptOnClose()) {
+                    dispatcher.authorizeEarly(routed);
+                }
+                isAuthorized = true;
             }
-            int read = read(in, chunk);
+            if (!isDraining && total == body.length) {
+                int capacity = (int) Math.min(maxCapacity, 2 * total);
+                memory.charge(capacity - total);
+                body = Arrays.copyOf(body, capacity);
+            }
+            int read = read(in, body, isDraining ? 0 : (int) total);
             if (read < 0) {
                 break;
             }
             total += read;
-            if (Math.max(total, contentLength) <= limit) {
-                body.write(chunk, 0, read);
-            } else {
-                body.reset();
-            }
-            if (total > limit + MAX_DRAINED_EXCESS_BYTES) {
-                break;
-            }
             long nanosAfterGrace = System.nanoTime() - startNanos - GRACE_PERIOD_NANOS;
             if (nanosAfterGrace > 0
                     && total != contentLength
@@ -200,8 +158,8 @@ final class BodyReader {
         if (total > limit) {
             throw tooLarge(route, total);
         }
-        memory.charge((hasPermit ? 0 : total) - chargedBytes);
-        return body.toByteArray();
+        memory.charge(total - body.length - unreadBytes);
+        return Arrays.copyOf(body, (int) total);
     }
 
     /**
@@ -209,22 +167,15 @@ final class BodyReader {
      * fills in the omitted fields of each operation and serializes the transaction again, which can
      * make a short body many times larger.
      */
-    private static long decodedSize(Route route, long bytes) {
+    static long decodedSize(Route route, long bytes) {
         return route.is(RouteFlag.TXN_BODY)
                 ? bytes + Math.min(TXN_GROWTH_FACTOR * bytes, MAX_TXN_GROWTH)
                 : bytes;
     }
 
-    /** Returns the memory that a handler needs for a body that has no reservation of its own. */
-    static long unreservedBytes(Request request, Routed routed) {
-        return request.getAttribute(PERMIT_ATTRIBUTE) == null
-                ? COPIES_PER_BODY * decodedSize(routed.route(), routed.request().body().length)
-                : 0;
-    }
-
-    private static int read(InputStream in, byte[] chunk) throws IOException {
+    private static int read(InputStream in, byte[] buffer, int offset) throws IOException {
         try {
-            return in.read(chunk);
+            return in.read(buffer, offset, buffer.length - offset);
         } catch (IOException e) {
             if (e.getCause() instanceof TimeoutException) {
                 throw tooSlow();

@@ -56,8 +56,8 @@ final class DisconnectWatch implements Callback {
 
     /**
      * Starts watching for a disconnect. Must be called before the response is written. With HTTP/1,
-     * the request must not have a body. If pipelined requests fill the buffer, a disconnect is not
-     * detected until the response is written.
+     * the request's body must have been read. If pipelined requests fill the buffer, a disconnect
+     * is not detected until the response is written.
      *
      * @param onDisconnect called when the client disconnects, which may be after the response has
      *     been sent. Must not block.

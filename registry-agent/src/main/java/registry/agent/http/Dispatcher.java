@@ -89,7 +89,7 @@ final class Dispatcher {
                 return null;
             }
         } catch (ApiException e) {
-            response = ApiResponse.of(e);
+            response = Exchange.errorResponse(route, e);
         } catch (InterruptedException e) {
             // The thread is interrupted when the client disconnects or the agent shuts down.
             Thread.currentThread().interrupt();

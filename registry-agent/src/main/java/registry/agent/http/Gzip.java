@@ -20,6 +20,9 @@ final class Gzip {
     /** The compression level. Even the fastest level shrinks JSON to about a tenth of its size. */
     static final int LEVEL = Deflater.BEST_SPEED;
 
+    /** The native memory of an open compressor. */
+    static final int STREAM_BYTES = 256 << 10;
+
     /**
      * A cache of the most recently compressed bodies. A single change can wake many blocking
      * queries that all return the same body, and the cache avoids compressing that body for each of
@@ -36,10 +39,6 @@ final class Gzip {
         return !String.valueOf(response.contentType()).endsWith("gzip")
                 && ApiResponse.isAccepted(
                         request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
-    }
-
-    static OutputStream stream(OutputStream out) throws IOException {
-        return new FastGzipStream(out);
     }
 
     byte[] compress(byte[] plain) {
@@ -65,10 +64,15 @@ final class Gzip {
         return zipped;
     }
 
-    private static final class FastGzipStream extends GZIPOutputStream {
+    static final class FastGzipStream extends GZIPOutputStream {
         FastGzipStream(OutputStream out) throws IOException {
             super(out, 4096);
             def.setLevel(LEVEL);
+        }
+
+        /** Frees the native memory without completing the stream. */
+        void discard() {
+            def.end();
         }
     }
 }

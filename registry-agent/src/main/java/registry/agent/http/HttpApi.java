@@ -30,8 +30,11 @@ import registry.agent.http.route.AclCache;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryBudget;
+import registry.common.limit.WriteQuotas;
 import registry.common.os.FileDescriptorLimit;
+import registry.common.task.Cancellation;
 import registry.common.tls.TlsFiles;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
@@ -43,8 +46,7 @@ import registry.rpc.ServerClient;
  * <ol>
  *   <li>{@link PerClientConnectionLimiter} enforces the connection limits.
  *   <li>{@link RequestRouter} applies the access rules and finds the route.
- *   <li>{@link Exchange} reserves the {@link RequestMemory} and moves blocking work to a virtual
- *       thread.
+ *   <li>{@link Exchange} reserves memory and moves blocking work to a virtual thread.
  *   <li>{@link BodyReader} reads the body.
  *   <li>{@link Dispatcher} checks ACL permissions and calls the route's handler.
  *   <li>{@link ResponseWriter} or {@link JavalinRoutes} compresses and writes the response.
@@ -65,9 +67,13 @@ public final class HttpApi implements AutoCloseable {
         System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
     }
 
+    // Visible for testing.
+    final ClientQuota blockingQueries = MemoryBudget.BLOCKING_QUERIES.newQuota();
+    final WriteQuotas writes = new WriteQuotas();
+
     private final RouteTable routes;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
-    private final Set<RequestCancellation> openStreams = ConcurrentHashMap.newKeySet();
+    private final Set<Cancellation> openStreams = ConcurrentHashMap.newKeySet();
     private final AclCache tokens;
     private final HttpListeners listeners;
     private final Server jetty;
@@ -103,6 +109,8 @@ public final class HttpApi implements AutoCloseable {
                         dispatcher,
                         new JavalinRoutes(jetty, routes),
                         writer,
+                        blockingQueries,
+                        writes,
                         openStreams);
         jetty.setHandler(new RootHandler(router, connections, services));
         listeners = new HttpListeners(jetty, config, connections);
@@ -181,7 +189,7 @@ public final class HttpApi implements AutoCloseable {
     /** Ends streaming responses and stops listening. Requests in progress are aborted. */
     @Override
     public void close() {
-        openStreams.forEach(RequestCancellation::cancel);
+        openStreams.forEach(Cancellation::cancel);
         long deadlineNanos = System.nanoTime() + STREAM_CLOSE_TIMEOUT.toNanos();
         while (!openStreams.isEmpty() && System.nanoTime() < deadlineNanos) {
             LockSupport.parkNanos(1_000_000);
@@ -213,11 +221,8 @@ public final class HttpApi implements AutoCloseable {
         // Jetty closes the connection after most of these errors, so tell the client not to reuse
         // it.
         response.getHeaders().put(HttpHeader.CONNECTION, "close");
-        String message =
-                status == HttpStatus.SERVICE_UNAVAILABLE_503
-                        ? MemoryPool.HTTP_HEADERS.exhausted().text()
-                        : HttpStatus.getMessage(status);
-        Content.Sink.write(response, true, message, callback);
+
+        Content.Sink.write(response, true, HttpStatus.getMessage(status), callback);
         return true;
     }
 }

@@ -40,9 +40,9 @@ final class JavalinRoutes extends ContainerLifeCycle {
 
     /**
      * The objects that {@code serve} passes to the Javalin handler in the request attribute {@link
-     * #CALL_ATTRIBUTE}: the route's handler and the underlying Jetty response.
+     * #CALL_ATTRIBUTE}: the route, its handler and the underlying Jetty response.
      */
-    private record Call(Supplier<ApiResponse> handler, AbortableResponse response) {}
+    private record Call(Route route, Supplier<ApiResponse> handler, AbortableResponse response) {}
 
     /**
      * A response wrapper that fails all writes after the response has been aborted. Without it,
@@ -91,7 +91,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
             Supplier<ApiResponse> call)
             throws Exception {
         var abortable = new AbortableResponse(request, response);
-        request.setAttribute(CALL_ATTRIBUTE, new Call(call, abortable));
+        request.setAttribute(CALL_ATTRIBUTE, new Call(route, call, abortable));
         // Give Javalin the path of the matched route instead of the request path. The request was
         // matched with Go's routing rules, which Javalin does not implement.
         HttpURI path = HttpURI.from(route.path());
@@ -169,7 +169,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
             if (context.res().isCommitted()) {
                 call(context).response().abortCause = cause;
             } else {
-                write(context, ApiResponse.of(Exchange.toApiException(cause)));
+                write(context, Exchange.errorResponse(call(context).route(), cause));
             }
         } catch (IOException e) {
             // The error response cannot be sent, because the client has disconnected.

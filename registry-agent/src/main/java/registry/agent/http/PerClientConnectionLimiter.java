@@ -15,13 +15,14 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.http.listener.ConnectionMemory;
 import registry.common.limit.ClientKey;
 import registry.common.limit.ConnectionLimiter;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
+import registry.common.task.Cancellation;
 import registry.rpc.ApiResponse;
 
 /**
  * The limiter that enforces {@code limits.http_max_conns_per_client}. Requests on excess
  * connections get status 429. With HTTP/2, each concurrent request counts as a connection. When the
- * total connection limit is reached or {@link MemoryPool#HTTP_CONNECTIONS} is full, a {@link
+ * total connection limit is reached or {@link MemoryBudget#CONNECTIONS} is full, a {@link
  * ConnectionLimiter} closes connections.
  */
 final class PerClientConnectionLimiter implements ConnectionMemory {
@@ -42,9 +43,9 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
      *
      * @param client stored here because Jetty no longer reports it after the connection has closed.
      *     A Unix socket has the wildcard address.
-     * @param waiters the requests that are waiting for memory
+     * @param waiters the requests to cancel when the connection closes
      */
-    private record Open(InetAddress client, Set<RequestCancellation> waiters) {}
+    private record Open(InetAddress client, Set<Cancellation> waiters) {}
 
     private static final InetAddress UNIX_SOCKET = InetAddress.ofLiteral("0.0.0.0");
 
@@ -65,7 +66,7 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
     PerClientConnectionLimiter(int limit, int maxTotal) {
         this.limit = limit;
         open =
-                MemoryPool.HTTP_CONNECTIONS.newLimiter(
+                MemoryBudget.CONNECTIONS.newLimiter(
                         maxTotal,
                         Integer.MAX_VALUE,
                         connection -> connection.getEndPoint().close());
@@ -101,7 +102,7 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
             open.release(closed.client(), connection);
             rejected.remove(connection);
             release(closed.client());
-            closed.waiters().forEach(RequestCancellation::cancel);
+            closed.waiters().forEach(Cancellation::cancel);
         }
     }
 
@@ -114,7 +115,7 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
     }
 
     /** Arranges for a wait to be canceled when the connection closes, or now if it has closed. */
-    void addWaiter(Connection connection, RequestCancellation wait) {
+    void addWaiter(Connection connection, Cancellation wait) {
         Open known = connections.get(connection);
         if (known != null) {
             known.waiters().add(wait);
@@ -124,7 +125,7 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
         }
     }
 
-    void removeWaiter(Connection connection, RequestCancellation wait) {
+    void removeWaiter(Connection connection, Cancellation wait) {
         Open known = connections.get(connection);
         if (known != null) {
             known.waiters().remove(wait);

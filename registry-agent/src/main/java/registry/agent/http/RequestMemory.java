@@ -4,19 +4,14 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import org.eclipse.jetty.http.HttpField;
 import org.eclipse.jetty.io.Connection;
 import org.eclipse.jetty.server.Request;
-import registry.agent.http.route.ApiRequest;
-import registry.agent.http.route.Route;
-import registry.api.ApiException;
 import registry.api.json.Strings;
-import registry.common.limit.ClientQuota;
-import registry.common.limit.MemoryPool;
-import registry.rpc.RouteFlag;
+import registry.common.task.Cancellation;
 
 /**
- * The memory accounting of one HTTP request. While the client sets the pace, because it is sending
- * a small body or reading the response, the request is charged to its connection. A client that
- * stalls therefore loses connections instead of blocking other clients. While the handler runs, the
- * request also reserves memory in the {@linkplain #poolOf pool of its route}.
+ * The memory accounting of one HTTP request. The request, the part of its body that has arrived and
+ * the part of its response that is waiting for the client are charged to its connection. A slow
+ * client therefore delays nobody else, and loses its connection only when the budget for
+ * connections is exhausted.
  */
 final class RequestMemory {
 
@@ -64,20 +59,6 @@ final class RequestMemory {
         return bytes;
     }
 
-    /** Returns the pool to which a request is charged while its handler runs. */
-    static MemoryPool poolOf(Route route, ApiRequest request) {
-        if (request.isBlockingQuery() && (route.is(RouteFlag.READ) || route.is(RouteFlag.WAITS))) {
-            return MemoryPool.HTTP_BLOCKING;
-        }
-        if (route.is(RouteFlag.PROBE) && !request.query().has("dc")) {
-            return MemoryPool.HTTP_CONNECTIONS;
-        }
-        if (route.is(RouteFlag.CHECK_UPDATE)) {
-            return MemoryPool.HTTP_CHECK_UPDATES;
-        }
-        return route.method().equals("GET") ? MemoryPool.HTTP_READS : MemoryPool.HTTP_WRITES;
-    }
-
     /** Returns the size of the request without its body, in bytes. */
     long requestBytes() {
         return requestBytes;
@@ -103,23 +84,23 @@ final class RequestMemory {
         connections.charge(connection, -bytes);
     }
 
+    /** A section of a request that ends when it is closed. */
+    interface Section extends AutoCloseable {
+        @Override
+        void close();
+    }
+
     /**
-     * Reserves memory, waiting for up to five seconds. The wait ends if the connection is evicted,
-     * because nothing accounts for the waiting request from then on.
-     *
-     * @throws ApiException OVERLOADED if the memory is not available
+     * Interrupts the current thread if the connection closes during the section. Nothing accounts
+     * for the request from then on, so it must not keep waiting.
      */
-    ClientQuota.Permit reserve(MemoryPool pool, Object client, long bytes) {
-        var wait = new RequestCancellation();
+    Section interruptOnClose() {
+        var wait = new Cancellation();
         connections.addWaiter(connection, wait);
         wait.begin();
-        try {
-            return pool.reserve(client, bytes);
-        } catch (InterruptedException e) {
-            throw pool.exhausted();
-        } finally {
+        return () -> {
             wait.end();
             connections.removeWaiter(connection, wait);
-        }
+        };
     }
 }

@@ -10,12 +10,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
+import registry.common.limit.MemoryBudget;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.RpcRoute;
@@ -80,8 +82,8 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
 
     CompletableFuture<Entries> read() {
         return runner.start(() -> {
-            ApiResponse services = servers.call(query(CatalogEndpoint.NODE_SERVICES));
-            ApiResponse checks = servers.call(query(HealthEndpoint.NODE));
+            ApiResponse services = fetch(query(CatalogEndpoint.NODE_SERVICES));
+            ApiResponse checks = fetch(query(HealthEndpoint.NODE));
             var view = Json.read(services.body(), NodeView.class);
             return new Entries(
                     view.node(),
@@ -97,9 +99,25 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
         ServerRequest services =
                 query(CatalogEndpoint.NODE_SERVICES).waiting(read.servicesIndex(), maxWait);
         ServerRequest checks = query(HealthEndpoint.NODE).waiting(read.checksIndex(), maxWait);
-        return List.of(
-                runner.start(() -> servers.call(services)),
-                runner.start(() -> servers.call(checks)));
+        return List.of(runner.start(() -> fetch(services)), runner.start(() -> fetch(checks)));
+    }
+
+    /** Runs a query, and streams its response only if the server cannot send it in one frame. */
+    private ApiResponse fetch(ServerRequest query) throws InterruptedException {
+        try {
+            return servers.call(query);
+        } catch (ApiException e) {
+            if (e.kind() != ApiException.Kind.TOO_LARGE
+                    && e.kind() != ApiException.Kind.OVERLOADED) {
+                throw e;
+            }
+            int maxBytes = Math.clamp(MemoryBudget.LOCAL_STATE.bytes() / 4, 0, 1 << 30);
+            ApiResponse whole = servers.call(query.streamed(true)).buffered(maxBytes);
+            if (whole.content() != null) {
+                throw e;
+            }
+            return whole;
+        }
     }
 
     private ServerRequest query(RpcRoute route) {

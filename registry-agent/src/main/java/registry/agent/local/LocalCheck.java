@@ -45,6 +45,9 @@ final class LocalCheck {
     /** The charge in {@link LocalMemory}, or 0 until it is needed. */
     long memoryBytes;
 
+    /** The output that {@link LocalMemory} has counted for this check. */
+    long outputChars;
+
     /**
      * Whether the check has a result, as opposed to only the initial status from its definition.
      */

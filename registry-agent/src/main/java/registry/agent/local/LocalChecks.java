@@ -51,10 +51,14 @@ final class LocalChecks implements AutoCloseable {
      */
     private static final int MAX_ALIAS_STEPS = 16;
 
+    /** The room in a check's output for the text around the response, such as the URL. */
+    private static final int OUTPUT_MARGIN_CHARS = 512;
+
     private final String node;
     private final Checks config;
     private final LocalTables localTables;
     private final LocalStore store;
+    private final LocalMemory memory;
     private final CheckScheduler scheduler;
     private final ServerClient servers;
     private final CatalogSync catalogSync;
@@ -69,6 +73,7 @@ final class LocalChecks implements AutoCloseable {
             Checks config,
             LocalTables localTables,
             LocalStore store,
+            LocalMemory memory,
             CheckScheduler scheduler,
             ServerClient servers,
             CatalogSync catalogSync,
@@ -78,6 +83,7 @@ final class LocalChecks implements AutoCloseable {
         this.config = config;
         this.localTables = localTables;
         this.store = store;
+        this.memory = memory;
         this.scheduler = scheduler;
         this.servers = servers;
         this.catalogSync = catalogSync;
@@ -123,6 +129,7 @@ final class LocalChecks implements AutoCloseable {
                 return null;
             }
             catalogSync.invalidate(changeSet);
+            changeSet.removed().forEach(memory::countOutput);
             addCheckRows(changeSet, changes);
             applied = new Applied(changeSet.groups(), changes.submit());
         }
@@ -159,6 +166,9 @@ final class LocalChecks implements AutoCloseable {
 
     /** Starts running a check that has been added to the tables. */
     void start(LocalCheck check) {
+        synchronized (localTables) {
+            memory.countOutput(check);
+        }
         String originalId = CheckIds.originalId(check.definition);
         if (!originalId.equals(check.id())) {
             log.warn(
@@ -340,12 +350,16 @@ final class LocalChecks implements AutoCloseable {
             return null;
         }
         String output = discardOutput ? "" : result.output();
-        long maxChars =
-                (long) scheduler.outputMaxSize(check.definition) + LocalMemory.OUTPUT_MARGIN_CHARS;
+        long maxChars = (long) scheduler.outputMaxSize(check.definition) + OUTPUT_MARGIN_CHARS;
+
         if (output.length() > maxChars) {
             output = truncate(output, (int) maxChars);
         }
+        if (!memory.checkOutputFits(check, result.status(), output)) {
+            output = truncate(output, LocalMemory.SHORT_OUTPUT_CHARS);
+        }
         LocalCheck.Update update = check.updateStatus(result.status(), output, isTtlUpdate, clock);
+        memory.countOutput(check);
         if (update != null && update.needsWrite()) {
             LocalStore.Changes changes = store.changes();
             changes.putResult(check.id(), check.resultToStore());
@@ -415,6 +429,7 @@ final class LocalChecks implements AutoCloseable {
         synchronized (localTables) {
             check.deferredSync = null;
             check.deferredOutput = null;
+            memory.countOutput(check);
         }
         catalogSync.scheduleSync(check.group());
     }

@@ -7,25 +7,21 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
-import registry.agent.check.CheckScheduler;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.api.json.Strings;
-import registry.common.limit.MemoryPool;
 import registry.common.os.HeapMonitor;
 
 /**
- * The admission control for services and checks. A check is charged for its largest possible output
- * when it is registered. Results therefore never need admission, and an agent with the same heap
- * can always load the registrations that it has accepted.
- *
- * @param maxBytes see {@link MemoryPool#localStateSize}
+ * The admission control for services and checks. Definitions and check output have separate limits,
+ * so an agent with the same heap can always load what it has accepted. A registration beyond the
+ * limit is rejected, whereas output is truncated. Callers hold the lock of {@link LocalTables}.
  */
-record LocalMemory(LocalTables tables, CheckScheduler scheduler, long maxBytes) {
+final class LocalMemory {
 
-    /** The room in a check's output for the text around the response, such as the URL. */
-    static final int OUTPUT_MARGIN_CHARS = 512;
+    /** The length up to which output is part of its check's charge, and is always kept. */
+    static final int SHORT_OUTPUT_CHARS = 256;
 
     /** The length up to which a maintenance reason is accepted even if the memory is exhausted. */
     private static final int SHORT_REASON_CHARS = 512;
@@ -38,9 +34,47 @@ record LocalMemory(LocalTables tables, CheckScheduler scheduler, long maxBytes) 
 
     private static final int JSON_NODE_BYTES = 48;
 
+    private final LocalTables tables;
+    private final long maxBytes;
+    private final long maxOutputChars;
+    private long outputChars;
+
+    /** Creates limits in bytes for the definitions and for the output of all checks together. */
+    LocalMemory(LocalTables tables, long maxBytes, long maxOutputBytes) {
+        this.tables = tables;
+        this.maxBytes = maxBytes;
+        maxOutputChars = maxOutputBytes / (COPIES * Character.BYTES);
+    }
+
+    /** Returns whether there is memory for the next result of a check. May run a collection. */
+    boolean checkOutputFits(LocalCheck check, String status, String output) {
+        if (excessChars(output) == 0 || output.equals(check.view.output())) {
+            return true;
+        }
+        // Without a new status, the sync is deferred, and the catalog's output stays in memory.
+        long deferred =
+                status.equals(check.view.status()) ? excessChars(check.catalogView().output()) : 0;
+        return outputChars - check.outputChars + deferred + excessChars(output) <= maxOutputChars
+                && !HeapMonitor.ofProcess().checkNearlyFull(0);
+    }
+
+    /** Updates the charge for a check's output after it has changed or the check was removed. */
+    void countOutput(LocalCheck check) {
+        long chars =
+                check.removed
+                        ? 0
+                        : excessChars(check.view.output()) + excessChars(check.deferredOutput);
+        outputChars += chars - check.outputChars;
+        check.outputChars = chars;
+    }
+
+    private static long excessChars(@Nullable String output) {
+        return output == null ? 0 : Math.max(0, output.length() - SHORT_OUTPUT_CHARS);
+    }
+
     /**
      * Rejects a registration that would exceed the limit, unless it needs no more memory than the
-     * definitions that it replaces. The caller holds the lock of the tables.
+     * definitions that it replaces.
      *
      * @param service the service to register, or null to register only checks
      * @throws ApiException REFUSED if there is not enough memory
@@ -65,10 +99,12 @@ record LocalMemory(LocalTables tables, CheckScheduler scheduler, long maxBytes) 
             }
         }
         growth -= replaced.stream().mapToLong(this::bytes).sum();
-        if (growth > 0 && (usedBytes() + growth > maxBytes || MemoryPool.isHeapNearlyFull(0))) {
+        if (growth > 0
+                && (usedBytes() + growth > maxBytes
+                        || HeapMonitor.ofProcess().checkNearlyFull(0))) {
             throw ApiException.rejected(
                     "cannot register more services or checks: not enough heap memory; deregister "
-                            + "unused ones, lower check_output_max_size, or restart the agent with %s",
+                            + "unused ones, or restart the agent with %s",
                     HeapMonitor.setting(2 * HeapMonitor.ofProcess().max()));
         }
     }
@@ -108,19 +144,8 @@ record LocalMemory(LocalTables tables, CheckScheduler scheduler, long maxBytes) 
                         .sum();
     }
 
-    private long checkBytes(CheckDefinition check) {
-        long outputChars = (long) scheduler.outputMaxSize(check) + OUTPUT_MARGIN_CHARS;
-        long outputBytes = check.type().isEmpty() ? 0 : COPIES * Character.BYTES * outputChars;
-        return definitionBytes(check) + outputBytes + runBytes(check.type());
-    }
-
-    /** Returns the memory for the response that a running check is reading. */
-    private static long runBytes(String type) {
-        return switch (type) {
-            case "", "ttl", "tcp" -> 0;
-            case "grpc", "h2ping" -> 96 << 10;
-            default -> 24 << 10;
-        };
+    private static long checkBytes(CheckDefinition check) {
+        return definitionBytes(check) + COPIES * Character.BYTES * SHORT_OUTPUT_CHARS;
     }
 
     private static long definitionBytes(Object definition) {

@@ -27,7 +27,7 @@ import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.rpc.acl.Authorizer;
@@ -93,6 +93,8 @@ public final class LocalState implements AutoCloseable {
         this.store = store;
         this.serverClient = serverClient;
         this.localTables = new LocalTables(node, serviceToken);
+        long budget = MemoryBudget.LOCAL_STATE.bytes();
+        this.memory = new LocalMemory(localTables, budget / 8 * 5, budget / 4);
         this.scheduler =
                 new CheckScheduler(
                         CheckKind.ALL,
@@ -109,14 +111,13 @@ public final class LocalState implements AutoCloseable {
                         config.checks(),
                         localTables,
                         store,
+                        memory,
                         scheduler,
                         serverClient,
                         catalogSync,
                         clock,
                         random);
-        this.memory =
-                new LocalMemory(
-                        localTables, scheduler, MemoryPool.localStateSize(config.node().server()));
+
         this.loader = new DefinitionLoader(config.checks(), localTables, store, localChecks, clock);
         this.reaper = new CriticalServiceReaper(localTables, clock, this::deregisterIfDue);
     }

@@ -71,7 +71,7 @@ class ConfigLoaderTest {
         assertThat(config.queries().defaultTime()).isEqualTo(Duration.ofMinutes(5));
         assertThat(config.queries().maxTime()).isEqualTo(Duration.ofMinutes(10));
         assertThat(config.gossip().reconnectTimeout()).isEqualTo(Duration.ofHours(72));
-        assertThat(config.server().raftMultiplier()).isEqualTo(5);
+        assertThat(config.server().electionTimeoutMillis()).isEqualTo(1_000);
         assertThat(config.log().level()).isEqualTo("INFO");
         assertThat(config.http().limits().kvMaxValueSize()).isEqualTo(524288);
     }
@@ -538,7 +538,7 @@ class ConfigLoaderTest {
                                  "limits": {"txn_max_req_len": 0, "http_max_conns_per_client": -1}}
                                 """)
                         .config();
-        assertThat(config.server().raftMultiplier()).isEqualTo(5);
+        assertThat(config.server().electionTimeoutMillis()).isEqualTo(1_000);
         assertThat(config.http().maxHeaderBytes()).isEqualTo(1 << 20);
         assertThat(config.http().limits().txnMaxReqLen()).isEqualTo(1048576);
     }

@@ -37,7 +37,6 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
-import registry.common.limit.MemoryPool;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -331,14 +330,16 @@ class DnsServerTest {
         byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
         var address = new InetSocketAddress("127.0.0.1", port);
         try (var client = new DatagramSocket()) {
-            await().until(() -> {
-                for (int n = 0; n < 300; n++) {
-                    client.send(new DatagramPacket(question, question.length, address));
-                }
-                try (var room = MemoryPool.DNS_QUERIES.tryReserve("catalog", 8 << 10)) {
-                    return room == null && waiting.get() > 0;
-                }
-            });
+            // The quota is exhausted when further queries no longer reach the servers.
+            var previous = new AtomicInteger();
+            await().during(Duration.ofMillis(500))
+                    .until(() -> {
+                        for (int n = 0; n < 300; n++) {
+                            client.send(new DatagramPacket(question, question.length, address));
+                        }
+                        return waiting.get() > 0
+                                && waiting.get() == previous.getAndSet(waiting.get());
+                    });
         }
         // Retry, because the kernel drops the query if the flood still fills the receive buffer.
         await().atMost(Duration.ofSeconds(30))

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.agent.config.TestConfigs;
 import registry.api.ApiException;
+import registry.common.limit.MemoryBudget;
 
 /**
  * Tests how the HTTP server handles oversized and malformed requests, and how it enforces
@@ -163,26 +165,22 @@ class LimitsTest {
     }
 
     @Test
-    void rejectsLargeHeadersWhenQuotaIsExhausted() throws IOException {
+    void closesConnectionsWithLargeHeadersWhenBudgetIsExhausted() throws IOException {
         String large = "GET /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nX: " + "x".repeat(1_000_000);
-        long capacity = Runtime.getRuntime().maxMemory() / 32 / 4_000_000;
+        long capacity = MemoryBudget.CONNECTIONS.bytes() / 4_000_000;
         var wires = new ArrayList<Wire>();
         try (var many = TestApi.start("{\"limits\": {\"http_max_conns_per_client\": 1000}}")) {
-            for (int n = 0; n < 2 * capacity + 9; n++) {
+            for (int n = 0; n < capacity + 9; n++) {
                 Wire wire = many.wire();
                 wires.add(wire);
                 try {
                     wire.send(large);
                 } catch (SocketException rejected) {
-                    // The server has responded and closed the connection before the last byte.
+                    // The server has closed the connection before the last byte.
                 }
             }
-            // The request headers are incomplete, so the server responds only when the headers
-            // buffered across these connections exceed its memory quota.
-            Wire rejected =
-                    await().atMost(20, SECONDS)
-                            .until(() -> firstWithResponse(wires), Objects::nonNull);
-            assertThat(rejected.response().status()).isEqualTo(503);
+            await().atMost(20, SECONDS)
+                    .until(() -> wires.stream().filter(LimitsTest::isClosedByAgent).count() >= 9);
             assertThat(many.send("GET", "/v1/kv/x").status()).isEqualTo(404);
             for (Wire wire : wires) {
                 wire.close();
@@ -195,13 +193,13 @@ class LimitsTest {
         }
     }
 
-    private static Wire firstWithResponse(List<Wire> wires) throws IOException {
-        for (Wire wire : wires) {
-            if (wire.socket.getInputStream().available() > 0) {
-                return wire;
-            }
+    private static boolean isClosedByAgent(Wire wire) {
+        try {
+            wire.socket.setSoTimeout(1);
+            return wire.socket.getInputStream().read() < 0;
+        } catch (IOException e) {
+            return !(e instanceof SocketTimeoutException);
         }
-        return null;
     }
 
     @Test

@@ -14,7 +14,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 
 /** Tests that large responses are streamed to the client. */
@@ -122,7 +121,7 @@ class StreamedResponseTest {
                     throw ClientQuota.exhausted();
                 };
         Wire.Response response = api.send("GET", "/v1/kv/?recurse");
-        assertThat(response.status()).isEqualTo(ApiException.Kind.OVERLOADED.httpStatus());
+        assertThat(response.status()).isEqualTo(500);
         assertThat(response.header("Retry-After")).isEqualTo("1");
     }
 

@@ -4,20 +4,14 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
-import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import registry.agent.check.CheckDefinition;
-import registry.agent.check.CheckKind;
-import registry.agent.check.CheckScheduler;
 import registry.agent.check.Checks;
-import registry.common.tls.TlsFiles;
 
 class LocalMemoryTest {
-    private final CheckScheduler scheduler =
-            new CheckScheduler(CheckKind.ALL, new SplittableRandom(1), 4096, TlsFiles.NONE);
 
     private final LocalTables tables = new LocalTables(LocalFixture.node(), source -> "");
-    private final LocalMemory exhausted = new LocalMemory(tables, scheduler, 0);
+    private final LocalMemory exhausted = new LocalMemory(tables, 0, 0);
 
     @Test
     void creditsOnlyTheCheckThatIsReplaced() {

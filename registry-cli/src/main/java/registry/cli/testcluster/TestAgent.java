@@ -145,6 +145,12 @@ final class TestAgent {
         command.environment().put(CLUSTER_VARIABLE, layout.directory().toString());
         command.environment().put(AgentDirectory.VARIABLE, AgentDirectory.valueForChild(directory));
         command.environment().put("REGISTRY_JAVA", System.getProperty("java.home"));
+        // The agents of a test rarely run long enough for the optimizing compiler to pay off.
+        command.environment()
+                .merge(
+                        "REGISTRY_JAVA_OPTS",
+                        "-XX:TieredStopAtLevel=1",
+                        (given, own) -> own + " " + given);
         process.start(command);
     }
 

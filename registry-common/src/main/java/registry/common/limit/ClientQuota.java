@@ -1,41 +1,30 @@
 package registry.common.limit;
 
 import java.net.InetAddress;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
 /**
  * Limits the concurrent use of a resource, both in total and for each client (see {@link
  * ClientKey}). When a limit is reached, {@code acquire} blocks to apply backpressure, and {@code
- * tryAcquire} fails immediately. The public constants limit CPU time, and {@link MemoryPool} has
- * the quotas for memory. This class is thread-safe.
+ * tryAcquire} fails immediately. Waiting callers are served in order. This class is thread-safe.
  */
 public final class ClientQuota {
 
-    private static final int HALF_OF_CPUS =
-            Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
-
-    /** Limits each client's concurrent expensive reads to half the number of CPUs. */
-    public static final ClientQuota LONG_READS_PER_CLIENT =
-            new ClientQuota(Integer.MAX_VALUE, HALF_OF_CPUS);
-
-    /**
-     * Limits the number of concurrent expensive reads, both in total and for each agent. An agent's
-     * limit covers the reads of all of its clients.
-     */
-    public static final ClientQuota LONG_READS =
-            new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
-
-    static final long ACQUIRE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+    /** How long {@link #acquire} waits. */
+    public static final Duration QUEUE_TIMEOUT = Duration.ofSeconds(30);
 
     private final int capacity;
     private final Semaphore total;
     private final int perClient;
+    private final LongPredicate mayGrow;
     private final Map<Object, Share> shares = new ConcurrentHashMap<>();
 
     /**
@@ -44,7 +33,13 @@ public final class ClientQuota {
      * @param total the limit for all clients together
      * @param perClient the limit for one client, which is capped at three quarters of the total
      */
-    ClientQuota(long total, long perClient) {
+    public ClientQuota(long total, long perClient) {
+        this(total, perClient, _ -> true);
+    }
+
+    /** Creates a quota that rejects all requests while {@code mayGrow} is false for its usage. */
+    ClientQuota(long total, long perClient, LongPredicate mayGrow) {
+        this.mayGrow = mayGrow;
         capacity = (int) Math.min(total, Integer.MAX_VALUE);
         this.total = new Semaphore(capacity, true);
         this.perClient = (int) Math.min(perClient, maxAmount());
@@ -55,8 +50,14 @@ public final class ClientQuota {
     }
 
     /** Returns the amount that all clients together have acquired. */
-    long used() {
+    public long used() {
         return (long) capacity - total.availablePermits();
+    }
+
+    /** Returns the number of waiting callers. Visible for testing. */
+    public int queueLength() {
+        return total.getQueueLength()
+                + shares.values().stream().mapToInt(Share::getQueueLength).sum();
     }
 
     /** The quota of one client. It exists while the client holds or waits for a permit. */
@@ -91,7 +92,7 @@ public final class ClientQuota {
     }
 
     /**
-     * Acquires a part of the quota, waiting for up to five seconds.
+     * Acquires a part of the quota, waiting for up to {@link #QUEUE_TIMEOUT}.
      *
      * @param client an object that identifies the client, such as an {@link InetAddress}
      * @param amount the amount to acquire. A larger amount than the per-client limit takes the
@@ -99,7 +100,7 @@ public final class ClientQuota {
      * @throws ApiException with {@code OVERLOADED} if the wait times out
      */
     public Permit acquire(Object client, long amount) throws InterruptedException {
-        Permit permit = acquire(client, amount, ACQUIRE_TIMEOUT_NANOS);
+        Permit permit = acquire(client, amount, QUEUE_TIMEOUT.toNanos());
         if (permit == null) {
             throw exhausted();
         }
@@ -109,8 +110,7 @@ public final class ClientQuota {
     /** Returns the error for a request that exceeds a quota. */
     public static ApiException exhausted() {
         return new ApiException(
-                ApiException.Kind.OVERLOADED,
-                "Too many concurrent large requests, try again later");
+                ApiException.Kind.OVERLOADED, "Too many concurrent requests, try again later");
     }
 
     /** Acquires a part of the quota without waiting, or returns null if it is not available. */
@@ -123,8 +123,11 @@ public final class ClientQuota {
         }
     }
 
-    @Nullable Permit acquire(Object client, long amount, long timeoutNanos)
+    private @Nullable Permit acquire(Object client, long amount, long timeoutNanos)
             throws InterruptedException {
+        if (!mayGrow.test(used())) {
+            return null;
+        }
         Object key = ClientKey.key(client);
         int permits = (int) Math.min(amount, maxAmount());
         int sharePermits = Math.min(permits, perClient);
@@ -147,11 +150,11 @@ public final class ClientQuota {
         }
     }
 
-    /** Without a timeout, ignores both the waiting threads and the interrupt status. */
+    /** Without a timeout, ignores the interrupt status. */
     private static boolean take(Semaphore semaphore, int permits, long timeoutNanos)
             throws InterruptedException {
         return timeoutNanos <= 0
-                ? semaphore.tryAcquire(permits)
+                ? !semaphore.hasQueuedThreads() && semaphore.tryAcquire(permits)
                 : semaphore.tryAcquire(permits, timeoutNanos, TimeUnit.NANOSECONDS);
     }
 

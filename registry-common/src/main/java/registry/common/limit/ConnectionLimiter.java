@@ -15,14 +15,17 @@ import java.util.function.LongPredicate;
 /**
  * Limits the number and the memory of connections, or of similar resources. When a total limit is
  * exceeded, the limiter picks the client (see {@link ClientKey}) that uses the most memory and
- * evicts that client's least recently used connection. If every client is small, it picks the least
- * recently active client instead, so that many small clients cannot lock out a slightly larger one.
- * This class is thread-safe.
+ * evicts that client's largest connection, or the least recently used of those with a similar size.
+ * If every client is small, it picks the least recently active client instead, so that many small
+ * clients cannot lock out a slightly larger one. This class is thread-safe.
  */
 public final class ConnectionLimiter<T> {
 
     /** A client is small if it holds less than the memory in use divided by this number. */
     private static final int SMALL_CLIENT_DIVISOR = 64;
+
+    /** The granularity in which the sizes of one client's connections are compared. */
+    private static final int SIZE_CLASS_BYTES = 128 << 10;
 
     private final int maxTotal;
     private final int maxPerClient;
@@ -45,10 +48,21 @@ public final class ConnectionLimiter<T> {
         final SequencedMap<T, Long> connections = new LinkedHashMap<>();
 
         long bytes;
+
+        T victim() {
+            Map.Entry<T, Long> largest = connections.firstEntry();
+            for (Map.Entry<T, Long> next : connections.entrySet()) {
+                if (next.getValue() / SIZE_CLASS_BYTES > largest.getValue() / SIZE_CLASS_BYTES) {
+                    largest = next;
+                }
+            }
+            return largest.getKey();
+        }
     }
 
     /**
-     * Creates a limiter without a memory limit. See {@link MemoryPool#newLimiter} for one with it.
+     * Creates a limiter without a memory limit. See {@link MemoryBudget#newLimiter} for one with
+     * it.
      *
      * @param onEvicted closes an evicted connection; must not block
      */
@@ -61,7 +75,7 @@ public final class ConnectionLimiter<T> {
      *
      * @param mayGrowTo decides whether the total may grow to a size below {@code maxBytes}
      */
-    ConnectionLimiter(
+    public ConnectionLimiter(
             int maxTotal,
             int maxPerClient,
             long maxBytes,
@@ -128,7 +142,7 @@ public final class ConnectionLimiter<T> {
         var evicted = new ArrayList<T>(0);
         while (count > maxTotal || bytes > limit) {
             Map.Entry<InetAddress, Client<T>> victim = victim();
-            evicted.add(victim.getValue().connections.firstEntry().getKey());
+            evicted.add(victim.getValue().victim());
             release(victim.getKey(), evicted.getLast());
         }
         return evicted;

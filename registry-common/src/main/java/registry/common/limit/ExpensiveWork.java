@@ -17,7 +17,16 @@ public final class ExpensiveWork {
 
     private static final long THREAD_IDLE_TIMEOUT_SECONDS = 5;
 
-    /** The thread pool, whose size {@link ClientQuota#LONG_READS} limits. */
+    private static final int HALF_OF_CPUS =
+            Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
+
+    /** The CPUs that one client's reads may use. Visible for testing. */
+    public static final ClientQuota BY_CLIENT = new ClientQuota(Integer.MAX_VALUE, HALF_OF_CPUS);
+
+    private static final ClientQuota BY_AGENT =
+            new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
+
+    /** The thread pool, whose size {@link #BY_AGENT} limits. */
     private static final Executor THREADS =
             new ThreadPoolExecutor(
                     0,
@@ -38,8 +47,8 @@ public final class ExpensiveWork {
      *     interrupted while it waits for one. The interrupt status stays set.
      */
     public static <T> T run(String agent, String client, Supplier<T> read) {
-        try (var _ = ClientQuota.LONG_READS_PER_CLIENT.acquire(client, 1);
-                var _ = ClientQuota.LONG_READS.acquire(agent, 1)) {
+        try (var _ = BY_CLIENT.acquire(client, 1);
+                var _ = BY_AGENT.acquire(agent, 1)) {
             // The wait is deliberately uninterruptible, because the permits must be held until the
             // read has finished.
             return CompletableFuture.supplyAsync(read, THREADS).join();

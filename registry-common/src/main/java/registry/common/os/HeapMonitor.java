@@ -3,31 +3,33 @@ package registry.common.os;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
-import java.util.Comparator;
+import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import registry.common.task.Clock;
 
 /**
- * Measures the live data in the heap. The value is exact only right after a full collection. At
- * other times it is an estimate, because the old generation may also contain garbage. All sizes are
- * in bytes.
+ * Measures the live data in the heap. Only a full collection gives the exact size, and it pauses
+ * the process. This class therefore requests one only if the old generation, including its garbage,
+ * exceeds the limit in question. All sizes are in bytes. This class is thread-safe.
  */
 public final class HeapMonitor {
     /**
      * The usage of the old generation.
      *
-     * @param live the usage after the last full collection
+     * @param used the current usage, including the survivors of young collections
+     * @param collected the usage after the last collection of the old generation. G1 collects it in
+     *     parts, so this can include garbage.
      */
-    public record OldGenUsage(long used, long live) {}
+    public record OldGenUsage(long used, long collected) {}
 
-    /** The maximum size of the young generation, which lib/launcher.sh sets. */
-    private static final long YOUNG_GEN_BYTES = 24 << 20;
+    /** The part of the heap that the collector needs for new objects and for copying. */
+    private static final long RESERVE_BYTES = 24 << 20;
 
     private static final Runtime JVM = Runtime.getRuntime();
     private static final HeapMonitor PROCESS =
             new HeapMonitor(
-                    JVM.maxMemory() - YOUNG_GEN_BYTES,
+                    JVM.maxMemory() - RESERVE_BYTES,
                     () -> JVM.totalMemory() - JVM.freeMemory(),
                     Pool::read,
                     System::gc,
@@ -42,10 +44,14 @@ public final class HeapMonitor {
     @GuardedBy("this")
     private long nextCollectionNanos;
 
+    /** The lowest usage that was seen since the last full collection, or 0 before the first one. */
+    @GuardedBy("this")
+    private long live;
+
     /**
      * Creates a monitor.
      *
-     * @param max the maximum size of the old generation, in bytes
+     * @param max the capacity for live data
      * @param used supplies the usage of the whole heap, in bytes; must be cheap to call
      */
     public HeapMonitor(
@@ -68,34 +74,34 @@ public final class HeapMonitor {
 
     /** A holder class that loads JMX on first use, because loading takes 0.2 s of CPU time. */
     private static final class Pool {
-        static final MemoryPoolMXBean OLD =
+        static final List<MemoryPoolMXBean> TENURED =
                 ManagementFactory.getMemoryPoolMXBeans().stream()
                         .filter(MemoryPoolMXBean::isCollectionUsageThresholdSupported)
-                        .max(Comparator.comparing(pool -> pool.getUsage().getMax()))
-                        .orElseThrow();
+                        .filter(pool -> !pool.getName().contains("Eden"))
+                        .toList();
 
         static OldGenUsage read() {
-            return new OldGenUsage(OLD.getUsage().getUsed(), OLD.getCollectionUsage().getUsed());
+            return new OldGenUsage(
+                    TENURED.stream().mapToLong(pool -> pool.getUsage().getUsed()).sum(),
+                    TENURED.stream().mapToLong(pool -> pool.getCollectionUsage().getUsed()).sum());
         }
     }
 
-    /** Returns the maximum size of the old generation, in bytes. */
+    /** Returns the capacity for live data. */
     public long max() {
         return max;
     }
 
     /**
-     * Returns the size of the live data, as a percentage of {@link #max()}. The size is the old
-     * generation's usage after the last full collection, or its current usage if that is lower. If
-     * the current heap usage is below a quarter of {@code max()}, this method skips the lookup and
-     * returns 0.
+     * Estimates the live data as a percentage of {@link #max()}, without requesting a collection.
+     * Returns 0 while less than a quarter of the heap is in use.
      */
     public int percent() {
         if (used.getAsLong() < max / 4) {
             return 0;
         }
         OldGenUsage now = old.get();
-        return (int) (100 * Math.min(now.used, now.live) / max);
+        return (int) (100 * Math.min(now.used, now.collected) / max);
     }
 
     /**
@@ -106,11 +112,20 @@ public final class HeapMonitor {
         return used.getAsLong() > limit && measure(limit);
     }
 
+    /**
+     * Returns whether the live data and {@code extraBytes} exceed five sixths of {@link #max()},
+     * measured as in {@link #checkExceeds}.
+     */
+    public boolean checkNearlyFull(long extraBytes) {
+        return checkExceeds(max / 6 * 5 - extraBytes);
+    }
+
     private synchronized boolean measure(long limit) {
-        OldGenUsage now = old.get();
+        long tenured = old.get().used;
+        live = Math.min(live, tenured);
         boolean uncertain =
-                now.live <= limit
-                        ? now.used > limit && now.used - now.live > max / 16
+                live <= limit
+                        ? tenured > limit && tenured - live > max / 16
                         : clock.nanos() - nextCollectionNanos >= 0;
         if (uncertain) {
             long start = clock.nanos();
@@ -118,9 +133,9 @@ public final class HeapMonitor {
             long end = clock.nanos();
             // Spend at most 2% of the time on collections while the heap stays full.
             nextCollectionNanos = end + 50 * (end - start);
-            now = old.get();
+            live = old.get().used;
         }
-        return Math.min(now.used, now.live) > limit;
+        return live > limit;
     }
 
     /**

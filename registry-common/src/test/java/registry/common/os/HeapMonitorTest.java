@@ -3,6 +3,7 @@ package registry.common.os;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 import registry.common.task.VirtualClock;
 
@@ -69,10 +70,25 @@ class HeapMonitorTest {
         assertThat(collections).isEqualTo(2);
     }
 
+    /** A mixed collection of G1 leaves any amount of garbage. */
     @Test
-    void suggestedSettingIncludesYoungGeneration() {
-        // A 512 MB heap has a 488 MB old generation, because the young generation takes 24 MB. The
-        // suggested setting is rounded up to the next multiple of 64 MB.
+    void garbageNeverExceedsLimitAndLiveDataIsNoticed() {
+        var random = new Random(1);
+        for (int round = 0; round < 10_000; round++) {
+            live = random.nextLong(160);
+            used = random.nextLong(live, 160);
+            collected = random.nextLong(live, used + 1);
+            clock.advance(Duration.ofSeconds(1));
+            if (heap.checkExceeds(LIMIT)) {
+                assertThat(live).isGreaterThan(LIMIT);
+            } else {
+                assertThat(live).isLessThanOrEqualTo(LIMIT + 10);
+            }
+        }
+    }
+
+    @Test
+    void suggestedSettingIsRoundedUpToMultipleOf64Megabytes() {
         assertThat(HeapMonitor.setting(488L << 20)).isEqualTo("REGISTRY_HEAP=512m");
         assertThat(HeapMonitor.setting(489L << 20)).isEqualTo("REGISTRY_HEAP=512m");
     }

@@ -6,7 +6,6 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Strings;
-import registry.common.limit.MemoryPool;
 import registry.common.util.BoundedCache;
 
 /**
@@ -26,8 +25,10 @@ public final class AclDenials {
      */
     private static final int MAX_NAME_LENGTH = 512;
 
+    private static final int MAX_BYTES = 2 << 20;
+
     private static final BoundedCache<MissingPermission, Occurrences> COUNTS =
-            new BoundedCache<>(MemoryPool.ACL_DENIALS.size());
+            new BoundedCache<>(MAX_BYTES);
 
     private AclDenials() {}
 

@@ -9,8 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * ChaCha20-Poly1305 with a counter as the nonce. A counter value must never be reused with the same
- * key. Under the C1 compiler, which agents use by default, this cipher is four times as fast as
- * AES-GCM. This class is not thread-safe.
+ * key. This class is not thread-safe.
  */
 final class Aead {
     static final int TAG_BYTES = 16;

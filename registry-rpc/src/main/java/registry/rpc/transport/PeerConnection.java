@@ -2,9 +2,7 @@ package registry.rpc.transport;
 
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
-import java.io.EOFException;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ProtocolException;
@@ -12,21 +10,18 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.Set;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.common.limit.ClientQuota;
-import registry.common.limit.MemoryPool;
 import registry.common.util.ByteArrays;
 import registry.rpc.encryption.GossipKey;
 
@@ -90,16 +85,12 @@ public final class PeerConnection {
         private final long id;
         private final byte type;
         private final AtomicBoolean responded = new AtomicBoolean();
-        private final AtomicBoolean released = new AtomicBoolean();
         private byte[] body = ByteArrays.NONE;
 
-        /** The reserved memory, or null if the request fits in {@code MAX_UNRESERVED_BYTES}. */
-        private ClientQuota.@Nullable Permit permit;
-
         /** The size with which this request counts toward the connection's limits. */
-        private int size;
+        private final AtomicLong size = new AtomicLong();
 
-        private @Nullable ApiException readError;
+        private boolean isTooLarge;
 
         private Request(long id, byte type) {
             this.id = id;
@@ -107,67 +98,33 @@ public final class PeerConnection {
         }
 
         private void read(int length) throws IOException {
-            size = length + REQUEST_OVERHEAD_BYTES;
-            if (unreservedBytes.get() + size <= MAX_UNRESERVED_BYTES) {
-                addUnreserved(size);
-                body = readBody(length);
-                return;
-            }
-            if (length > protocol.handler().maxRequestBytes()) {
-                skip(
-                        length,
-                        new ApiException(ApiException.Kind.TOO_LARGE, "rpc: request too large"));
-                return;
-            }
-            try {
-                permit =
-                        protocol.isServerOnly()
-                                ? MemoryPool.RAFT_REQUESTS.reserve(address(), size)
-                                : MemoryPool.RPC_REQUESTS.reserve(
-                                        address(),
-                                        (long) COPIES_PER_REQUEST * size,
-                                        RESERVE_TIMEOUT_NANOS);
-                permits.add(permit);
-                body = readBody(length);
-            } catch (ApiException e) {
-                skip(length, e);
-            } catch (InterruptedException e) {
-                throw new InterruptedIOException();
-            }
-        }
-
-        private void skip(int length, ApiException error) throws IOException {
-            in.skipNBytes(length);
-            size = 0;
-            readError = error;
-        }
-
-        /**
-         * Keeps the memory reserved even if the connection closes. The handler must call this
-         * method on the reader thread, and must later respond or call {@link #release}.
-         */
-        public void retain() {
-            if (permit != null) {
-                permits.remove(permit);
-            }
-        }
-
-        /**
-         * Discards the body and frees its memory before the reply. A handler calls this method when
-         * it has charged a long-running request to another pool.
-         */
-        public void release() {
-            if (!released.compareAndSet(false, true)) {
-                return;
-            }
-            body = ByteArrays.NONE;
-            activeBytes.addAndGet(-size);
-            if (permit == null) {
-                addUnreserved(-size);
+            isTooLarge = length > protocol.handler().maxRequestBytes();
+            if (isTooLarge) {
+                in.skipNBytes(length);
             } else {
-                permits.remove(permit);
-                permit.close();
+                body = readBody(length, capacity -> resize(REQUEST_OVERHEAD_BYTES + capacity));
             }
+        }
+
+        private void resize(long bytes) {
+            long deltaBytes = bytes - size.getAndSet(bytes);
+            long after = activeBytes.addAndGet(deltaBytes);
+            long charge =
+                    Math.max(after, PREPAID_BYTES) - Math.max(after - deltaBytes, PREPAID_BYTES);
+            if (charge != 0) {
+                onResize.accept(charge);
+            }
+        }
+
+        /**
+         * Discards the body, which the handler has decoded. Must be called before the response.
+         *
+         * @param retainedBytes the memory to charge to the connection until the response, or 0 if
+         *     the handler accounts for the request itself
+         */
+        public void release(long retainedBytes) {
+            body = ByteArrays.NONE;
+            resize(retainedBytes);
         }
 
         public byte type() {
@@ -177,12 +134,11 @@ public final class PeerConnection {
         /**
          * Returns the request body.
          *
-         * @throws ApiException if the body was skipped because it exceeded the size limit or the
-         *     memory quota
+         * @throws ApiException if the body was skipped because it exceeded the size limit
          */
         public byte[] body() {
-            if (readError != null) {
-                throw readError;
+            if (isTooLarge) {
+                throw new ApiException(ApiException.Kind.TOO_LARGE, "rpc: request too large");
             }
             return body;
         }
@@ -220,8 +176,7 @@ public final class PeerConnection {
                                         + " is not reading from the connection",
                                 false));
             }
-            active.decrementAndGet();
-            release();
+            release(0);
         }
     }
 
@@ -238,31 +193,20 @@ public final class PeerConnection {
     /** The size of a connection's read buffer and of its write buffer. */
     static final int BUFFER_BYTES = 8 << 10;
 
-    /**
-     * The total size of the requests that a connection may have in progress without reserving
-     * memory. Check results and status requests therefore arrive even while the pool is exhausted.
-     */
-    public static final int MAX_UNRESERVED_BYTES = 16 << 10;
-
     /** The size that is added to each request for its objects and its thread. */
-    private static final int REQUEST_OVERHEAD_BYTES = 512;
+    private static final int REQUEST_OVERHEAD_BYTES = 2 << 10;
 
-    /** The copies of a write that exist until it is applied: bytes, strings, JSON and log entry. */
-    private static final int COPIES_PER_REQUEST = 6;
+    /** The size of a body's buffer before any of its bytes have arrived. */
+    private static final int INITIAL_BODY_BYTES = 160 << 10;
 
-    /** The wait for memory is short, because it delays all later requests on the connection. */
-    private static final long RESERVE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** The size of the requests that are part of the connection, and therefore never evict one. */
+    private static final int PREPAID_BYTES = 16 << 10;
 
-    /** The granularity in which the unreserved requests are charged to the connection. */
-    private static final int STEP_BYTES = 4 << 10;
-
-    /** The memory of a connection with its buffers, its threads and the first step. */
-    static final int CONNECTION_BYTES = (40 << 10) + COPIES_PER_REQUEST * STEP_BYTES;
+    /** The memory of a connection with its buffers and its threads. */
+    static final int CONNECTION_BYTES = (40 << 10) + PREPAID_BYTES;
 
     /** The size of the queued replies above which no more requests are read. */
     private static final int MAX_REPLY_BACKLOG_BYTES = 1 << 20;
-
-    private static final int MAX_ACTIVE_REQUESTS = 12_000;
 
     /** The rejection reason that signals overload to the peer. It is part of the wire format. */
     private static final String BUSY_REASON = "busy";
@@ -290,14 +234,9 @@ public final class PeerConnection {
     private final LongConsumer onResize;
     private final SendQueue queue;
 
-    /** The quota permits of unfinished requests that are released when the connection closes. */
-    private final Set<ClientQuota.Permit> permits = ConcurrentHashMap.newKeySet();
-
     private final ConcurrentHashMap<Long, Pending> pending = new ConcurrentHashMap<>();
     private final AtomicLong ids = new AtomicLong();
-    private final AtomicInteger active = new AtomicInteger();
     private final AtomicLong activeBytes = new AtomicLong();
-    private final AtomicLong unreservedBytes = new AtomicLong();
     private final AtomicReference<@Nullable Exception> closed = new AtomicReference<>();
 
     /**
@@ -385,6 +324,11 @@ public final class PeerConnection {
     /** Returns the peer's IP address. */
     public InetAddress address() {
         return socket.getInetAddress();
+    }
+
+    /** Returns the memory of the incoming requests that are charged to this connection. */
+    public long activeBytes() {
+        return activeBytes.get();
     }
 
     public boolean isOpen() {
@@ -480,16 +424,6 @@ public final class PeerConnection {
         } catch (Error e) {
             close(new IOException(e));
             throw e;
-        } finally {
-            permits.forEach(ClientQuota.Permit::close);
-        }
-    }
-
-    private void addUnreserved(long deltaBytes) {
-        long after = unreservedBytes.addAndGet(deltaBytes);
-        long steps = after / STEP_BYTES - (after - deltaBytes) / STEP_BYTES;
-        if (steps != 0) {
-            onResize.accept(steps * STEP_BYTES * COPIES_PER_REQUEST);
         }
     }
 
@@ -507,7 +441,7 @@ public final class PeerConnection {
         if (kind == REQUEST) {
             request.read(length);
         } else if (pending.containsKey(id)) {
-            body = readBody(length);
+            body = readBody(length, _ -> {});
         } else {
             // The frame is a ping, a pong, or the response to a call that is no longer pending.
             in.skipNBytes(length);
@@ -535,11 +469,15 @@ public final class PeerConnection {
     }
 
     /** Reads a body, allocating memory as bytes arrive instead of trusting the declared length. */
-    private byte[] readBody(int length) throws IOException {
-        byte[] body = in.readNBytes(length);
-        if (body.length < length) {
-            throw new EOFException();
-        }
+    private byte[] readBody(int length, LongConsumer onAllocate) throws IOException {
+        byte[] body = ByteArrays.NONE;
+        do {
+            int filled = body.length;
+            int capacity = Math.min(length, Math.max(INITIAL_BODY_BYTES, 2 * filled));
+            onAllocate.accept(capacity);
+            body = Arrays.copyOf(body, capacity);
+            in.readFully(body, filled, capacity - filled);
+        } while (body.length < length);
         return body;
     }
 
@@ -549,9 +487,7 @@ public final class PeerConnection {
     }
 
     private void accept(Request request) {
-        boolean tooMany = active.incrementAndGet() > MAX_ACTIVE_REQUESTS;
-        boolean tooMuch = activeBytes.addAndGet(request.size) > protocol.maxQueueBytes();
-        if (tooMany || tooMuch) {
+        if (activeBytes.get() > protocol.maxQueueBytes()) {
             request.reject(BUSY_REASON);
         } else {
             protocol.handler().request(request);

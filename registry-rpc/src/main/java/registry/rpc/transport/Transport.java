@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.limit.ConnectionLimiter;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
@@ -51,6 +51,9 @@ public final class Transport implements AutoCloseable {
     /** The additional memory of a connection that uses TLS. */
     private static final int TLS_BYTES = 48 << 10;
 
+    /** The memory of all Raft connections, which exceeds what a leader can have in flight. */
+    private static final int MAX_RAFT_BYTES = 32 << 20;
+
     private static final int BACKLOG = 512;
     private static final long ACCEPT_RETRY_DELAY_NANOS = 20_000_000;
 
@@ -62,8 +65,14 @@ public final class Transport implements AutoCloseable {
     /** The connections that are not authenticated yet. They can evict only each other. */
     private final ConnectionLimiter<Socket> handshakes;
 
-    /** The authenticated connections, except those of Raft, which are never evicted. */
+    /** The authenticated connections, except those of Raft. */
     private final ConnectionLimiter<Socket> incoming;
+
+    /**
+     * The connections of Raft. A full heap does not restrict them, because a follower may need the
+     * next entry to delete data.
+     */
+    private final ConnectionLimiter<Socket> raft;
 
     private @Nullable ServerSocket listener;
     private @Nullable Thread acceptor;
@@ -84,14 +93,21 @@ public final class Transport implements AutoCloseable {
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
         this.connections = new Connections(cluster, keys);
         this.handshakes =
-                MemoryPool.RPC_HANDSHAKES.newLimiter(
+                MemoryBudget.AUXILIARY.newLimiter(
                         FileDescriptorLimit.share(1),
                         MAX_CONNECTIONS_PER_CLIENT,
                         connections::discard);
         this.incoming =
-                MemoryPool.RPC_CONNECTIONS.newLimiter(
+                MemoryBudget.CONNECTIONS.newLimiter(
                         FileDescriptorLimit.share(2),
                         MAX_CONNECTIONS_PER_CLIENT,
+                        connections::discard);
+        this.raft =
+                new ConnectionLimiter<>(
+                        Integer.MAX_VALUE,
+                        Integer.MAX_VALUE,
+                        MAX_RAFT_BYTES,
+                        _ -> true,
                         connections::discard);
         this.tls = tls;
         this.keys = keys;
@@ -145,6 +161,7 @@ public final class Transport implements AutoCloseable {
 
     private void releaseSlot(Socket socket) {
         incoming.release(socket.getInetAddress(), socket);
+        raft.release(socket.getInetAddress(), socket);
     }
 
     private void handshake(Socket socket) {
@@ -172,7 +189,9 @@ public final class Transport implements AutoCloseable {
             }
             if (protocol.isServerOnly()) {
                 connections.rejectClonedPeer(peerHandshake.from(), socket);
-            } else if (!incoming.tryAcquire(
+            }
+            ConnectionLimiter<Socket> limiter = protocol.isServerOnly() ? raft : incoming;
+            if (!limiter.tryAcquire(
                     socket.getInetAddress(),
                     socket,
                     PeerConnection.CONNECTION_BYTES + (stream.tls() == null ? 0 : TLS_BYTES))) {
@@ -185,7 +204,7 @@ public final class Transport implements AutoCloseable {
                     stream,
                     role,
                     () -> releaseSlot(socket),
-                    bytes -> incoming.charge(socket.getInetAddress(), socket, bytes));
+                    bytes -> limiter.charge(socket.getInetAddress(), socket, bytes));
             started = true;
         } catch (IOException | RuntimeException e) {
             LOG.debug(

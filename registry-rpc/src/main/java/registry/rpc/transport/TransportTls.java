@@ -12,9 +12,7 @@ import java.security.cert.CertificateNotYetValidException;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
-import java.util.Arrays;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
@@ -60,9 +58,7 @@ public final class TransportTls {
     private record Current(Config config, TlsFiles.Loaded loaded, List<String> suites) {
         static Current of(Config config, TlsFiles.Loaded loaded) throws IOException {
             String[] suites = CipherSuites.enabled(loaded.context(), config.cipherSuites);
-            // Prefer ChaCha20. Under the C1 JIT compiler, it uses a third as much CPU time as
-            // AES-GCM for large messages.
-            Arrays.sort(suites, Comparator.comparing(suite -> !suite.contains("CHACHA20")));
+
             return new Current(config, loaded, List.of(suites));
         }
     }

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.ApiException;
+import registry.common.limit.MemoryBudget;
 import registry.rpc.encryption.Admission.Role;
 
 @Execution(ExecutionMode.CONCURRENT)
@@ -371,7 +372,7 @@ class TransportTest {
     @Test
     void evictsConnectionsThatHoldMemoryWithPartialRequests() throws Exception {
         listenWithSizeLimit();
-        int enough = (int) (Runtime.getRuntime().maxMemory() / 8 / MAX_REQUEST) + 1;
+        int enough = (int) (MemoryBudget.CONNECTIONS.bytes() / MAX_REQUEST) + 1;
         List<Socket> attackers = new ArrayList<>();
         try {
             for (int n = 0; n < enough; n++) {

@@ -180,11 +180,11 @@ class TransportTlsTest {
     }
 
     @Test
-    void negotiatesChaCha20() throws Exception {
+    void negotiatesAesGcm() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
         try (var socket = new Socket(at.getAddress(), at.getPort())) {
             assertThat(tls("client", false, true, NAME).dial(socket).getSession().getCipherSuite())
-                    .isEqualTo("TLS_CHACHA20_POLY1305_SHA256");
+                    .isEqualTo("TLS_AES_256_GCM_SHA384");
         }
     }
 

@@ -70,7 +70,8 @@ public record ServerConfig(
      * The settings that only a server uses.
      *
      * @param bootstrapExpect the number of servers to wait for before the first election
-     * @param raftMultiplier the factor by which the election and heartbeat timeouts are scaled
+     * @param electionTimeoutMillis how long a follower waits for the leader before it starts an
+     *     election, excluding backoff and jitter
      * @param raftSnapshotBytes the log size that triggers a snapshot. If the previous snapshot was
      *     larger than this value, the size of that snapshot is the threshold instead.
      * @param sessionTtlMin the shortest TTL that a session may have
@@ -78,7 +79,7 @@ public record ServerConfig(
      */
     public record Options(
             int bootstrapExpect,
-            int raftMultiplier,
+            int electionTimeoutMillis,
             long raftSnapshotBytes,
             Duration sessionTtlMin,
             AutopilotConfig autopilot) {
@@ -88,7 +89,7 @@ public record ServerConfig(
             changes.accept(builder);
             return new Options(
                     builder.bootstrapExpect,
-                    builder.raftMultiplier,
+                    builder.electionTimeoutMillis,
                     builder.raftSnapshotBytes,
                     builder.sessionTtlMin,
                     builder.autopilot);
@@ -100,7 +101,7 @@ public record ServerConfig(
          */
         public static final class Builder {
             public int bootstrapExpect = 1;
-            public int raftMultiplier = 5;
+            public int electionTimeoutMillis = 1_000;
             public long raftSnapshotBytes = 64 << 20;
             public Duration sessionTtlMin = Duration.ofSeconds(10);
             public AutopilotConfig autopilot = AutopilotConfig.DEFAULT;

@@ -95,24 +95,28 @@ public final class MemoryAdmissionControl implements Proposer {
 
     /** Returns the state of the local heap, which a server reports to the leader. */
     public static ServerStatus.Heap report(HeapMonitor heap) {
-        boolean isFull = heap.percent() >= 25 && heap.checkExceeds(heap.max() / 4 * 3);
-        return new ServerStatus.Heap(heap.max(), isFull);
+        return new ServerStatus.Heap(heap.max(), heap.checkExceeds(heap.max() / 4 * 3));
     }
 
     @Override
     public <R> R propose(Op<R> op) {
         if (consensus.isReadyLeader()) {
-            checkAdmission(op);
+            // Inspecting an archive takes seconds, so it must not hold the lock.
+            long restoredBytes =
+                    op instanceof RestoreOp.Commit restore
+                            ? RestoreTable.heapBytes(store.current(), restore.restore())
+                            : 0;
+            checkAdmission(op, restoredBytes);
         }
         return next.propose(op);
     }
 
-    private synchronized void checkAdmission(Op<?> op) {
+    private synchronized void checkAdmission(Op<?> op, long restoredBytes) {
         if (heaps != consensus.heaps()) {
             heaps = consensus.heaps();
             smallest = smallest();
         }
-        if (exceedsLimit(op, smallest)) {
+        if (exceedsLimit(op, restoredBytes, smallest)) {
             throw ApiException.rejected(
                     "not enough heap memory on server \"%s\": delete data, or set %s on that "
                             + "server and restart it",
@@ -121,12 +125,11 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     @GuardedBy("this")
-    private boolean exceedsLimit(Op<?> op, Heap heap) {
-        if (op instanceof RestoreOp.Commit restore) {
+    private boolean exceedsLimit(Op<?> op, long restoredBytes, Heap heap) {
+        if (op instanceof RestoreOp.Commit) {
             // The restored rows must fit in addition to the current heap usage, because the old
             // state and the archive stay in memory until the restore is complete.
-            long needed = RestoreTable.heapBytes(store.current(), restore.restore());
-            return localHeap.checkExceeds(heap.max / 16 * 15 - needed);
+            return localHeap.checkExceeds(heap.max / 16 * 15 - restoredBytes);
         }
         if (!heap.full && !localHeap.checkExceeds(heap.max / 8 * 5)) {
             applicationGrowthBytes = 0;

@@ -7,15 +7,19 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  * and frequent leader changes suggest that the servers are slow rather than down. With a fixed
  * timeout, their elections could interrupt each other indefinitely.
  *
- * <p>The timeout is multiplied by a factor between 1 and 16. The factor doubles after a failed
- * election, and when a term starts within 30 seconds of the previous one. A timer that fires more
- * than 200 ms late raises the factor to at least 2. The factor is halved after every five seconds
- * without any of these events.
+ * <p>The timeout is multiplied by a factor that does not raise it beyond eight seconds. The factor
+ * doubles after a failed election, and when a term starts within 30 seconds of the previous one. A
+ * timer that fires more than 200 ms late raises the factor to at least 2. The factor is halved
+ * after every five seconds without any of these events.
  *
  * <p>All timestamps are {@link System#nanoTime} values. This class is thread-safe.
  */
 final class ElectionBackoff {
-    private static final int MAX_DOUBLINGS = 4;
+    private static final int MAX_TIMEOUT_MILLIS = 8_000;
+
+    /** A backoff whose factor is always 1. */
+    static final ElectionBackoff NONE = new ElectionBackoff(MAX_TIMEOUT_MILLIS);
+
     private static final long DECAY_INTERVAL_NANOS = 5_000_000_000L;
 
     /**
@@ -24,11 +28,10 @@ final class ElectionBackoff {
      */
     private static final long REPEATED_ELECTION_WINDOW_NANOS = 30_000_000_000L;
 
-    /**
-     * The delay above which a timer counts as late. This threshold is shorter than the minimum
-     * election timeout of 300 ms.
-     */
+    /** The delay above which a timer counts as late. */
     private static final long TIMER_DELAY_THRESHOLD_NANOS = 200_000_000;
+
+    private final int maxDoublings;
 
     @GuardedBy("this")
     private int doublings;
@@ -41,6 +44,11 @@ final class ElectionBackoff {
 
     @GuardedBy("this")
     private long lastTermStartNanos;
+
+    ElectionBackoff(int electionTimeoutMillis) {
+        int maxFactor = Math.max(1, MAX_TIMEOUT_MILLIS / electionTimeoutMillis);
+        maxDoublings = Integer.numberOfTrailingZeros(Integer.highestOneBit(maxFactor));
+    }
 
     /** Records the start of a new term. */
     synchronized void onTermStarted(long now) {
@@ -68,11 +76,11 @@ final class ElectionBackoff {
 
     @GuardedBy("this")
     private void backOff(int doublings, long now) {
-        this.doublings = Math.min(MAX_DOUBLINGS, doublings);
+        this.doublings = Math.min(maxDoublings, doublings);
         lastBackoffNanos = now;
     }
 
-    /** Returns the current multiplier for election timeouts, from 1 to 16. */
+    /** Returns the current multiplier for election timeouts. */
     synchronized int factor(long now) {
         return 1 << currentDoublings(now);
     }

@@ -66,6 +66,16 @@ public final class JraftNode implements AutoCloseable {
     private static final int MAX_PENDING_LARGE_BYTES = 4 << 20;
     private static final long SHUTDOWN_SNAPSHOT_THRESHOLD_BYTES = 256 << 10;
     private static final int SHUTDOWN_SNAPSHOT_TIMEOUT_SECONDS = 30;
+    private static final int FOLLOWER_READ_INDEX_TIMEOUT_SECONDS = 2;
+
+    /**
+     * A leader without a quorum fails sooner, so this limits the wait for a slow command, such as a
+     * restore.
+     */
+    private static final int LEADER_READ_INDEX_TIMEOUT_SECONDS = 30;
+
+    /** Disables JRaft's timer, which would keep each completed read in memory until it fires. */
+    private static final int NO_TIMEOUT = -1;
 
     private final ServerConfig config;
     private final RaftStorage storage;
@@ -147,7 +157,8 @@ public final class JraftNode implements AutoCloseable {
                         : haltOnConflict(request, onFatalError));
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
-        RaftTimers.setQuorumCheckCondition(name, members::shouldCheckQuorum);
+        RaftTimers.register(
+                name, config.options().electionTimeoutMillis(), members::shouldCheckQuorum);
         if (!node.init(JraftOptions.of(name, config, services, initialVoters, fsm))) {
             close();
             throw new IOException(
@@ -193,7 +204,7 @@ public final class JraftNode implements AutoCloseable {
     private void startFirstElection() {
         long deadlineNanos =
                 System.nanoTime()
-                        + TimeUnit.MILLISECONDS.toNanos(JraftOptions.electionTimeoutMillis(config));
+                        + TimeUnit.MILLISECONDS.toNanos(config.options().electionTimeoutMillis());
         while (!closed && System.nanoTime() - deadlineNanos < 0) {
             long connected =
                     initialVoters.stream()
@@ -269,7 +280,7 @@ public final class JraftNode implements AutoCloseable {
         try {
             node.readIndex(
                     new byte[0],
-                    new ReadIndexClosure() {
+                    new ReadIndexClosure(NO_TIMEOUT) {
                         @Override
                         public void run(Status status, long index, byte[] context) {
                             if (status.isOk()) {
@@ -282,7 +293,12 @@ public final class JraftNode implements AutoCloseable {
         } catch (IllegalStateException shutDown) {
             read.completeExceptionally(ApiException.noLeader());
         }
-        return read;
+        return read.orTimeout(
+                        isLeader()
+                                ? LEADER_READ_INDEX_TIMEOUT_SECONDS
+                                : FOLLOWER_READ_INDEX_TIMEOUT_SECONDS,
+                        TimeUnit.SECONDS)
+                .exceptionallyCompose(_ -> CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 
     /**

@@ -26,9 +26,13 @@ final class JraftOptions {
      */
     static final int CATCH_UP_MARGIN_ENTRIES = 1000;
 
-    private static final int MIN_ELECTION_TIMEOUT_MILLIS = 300;
-    private static final int BASE_ELECTION_TIMEOUT_MILLIS = 100;
-    private static final int HEARTBEATS_PER_TIMEOUT = 4;
+    /**
+     * The interval does not grow with the election timeout, because autopilot reports a server as
+     * unhealthy after 200 ms without contact.
+     */
+    private static final int HEARTBEAT_INTERVAL_MILLIS = 125;
+
+    private static final int MIN_HEARTBEATS_PER_TIMEOUT = 4;
 
     /**
      * The maximum number of pipelined AppendEntries requests per peer, not counting the one being
@@ -70,16 +74,6 @@ final class JraftOptions {
      */
     static void load() {}
 
-    /**
-     * Returns how long a follower waits without hearing from the leader before it starts an
-     * election, excluding backoff and jitter.
-     */
-    static int electionTimeoutMillis(ServerConfig config) {
-        return Math.max(
-                MIN_ELECTION_TIMEOUT_MILLIS,
-                BASE_ELECTION_TIMEOUT_MILLIS * config.options().raftMultiplier());
-    }
-
     static NodeOptions of(
             String name,
             ServerConfig config,
@@ -94,7 +88,7 @@ final class JraftOptions {
                         return super.getElectionTimeoutMs() * RaftTimers.factor(name);
                     }
                 };
-        int timeoutMillis = electionTimeoutMillis(config);
+        int timeoutMillis = config.options().electionTimeoutMillis();
         options.setElectionTimeoutMs(timeoutMillis);
         options.setFsm(machine);
         options.setServiceFactory(services);
@@ -111,7 +105,8 @@ final class JraftOptions {
         options.setInitialConf(new Configuration(initialVoters));
         RaftOptions raft = options.getRaftOptions();
         raft.setMaxElectionDelayMs(timeoutMillis / 2);
-        raft.setElectionHeartbeatFactor(HEARTBEATS_PER_TIMEOUT);
+        raft.setElectionHeartbeatFactor(
+                Math.max(MIN_HEARTBEATS_PER_TIMEOUT, timeoutMillis / HEARTBEAT_INTERVAL_MILLIS));
         raft.setDisruptorBufferSize(MAX_PENDING_COMMANDS);
         raft.setApplyBatch(256);
         raft.setOpenStatistics(false);

@@ -38,12 +38,12 @@ public record RaftMembers(
         JraftServices services,
         RaftListener listener) {
     /**
-     * The number of election timeouts that a leader waits for a quorum to respond before it steps
-     * down. On an overloaded host, responses may be late rather than lost, and waiting for them is
-     * faster than holding an election. The other servers can still elect a new leader after the
-     * first timeout.
+     * How long beyond the election timeout a leader waits for a quorum before it stops serving
+     * reads. On an overloaded host, responses may be late rather than lost, and waiting for them is
+     * faster than holding an election. A successor can be elected after the election timeout, so
+     * this is also the longest time for which both serve reads.
      */
-    private static final int STEP_DOWN_TIMEOUT_FACTOR = 3;
+    private static final int STEP_DOWN_MARGIN_MILLIS = 1_000;
 
     private static final int CHANGE_TIMEOUT_SECONDS = 20;
 
@@ -226,8 +226,8 @@ public record RaftMembers(
     }
 
     /**
-     * Returns whether this server is the leader and a quorum has responded within the last {@code
-     * STEP_DOWN_TIMEOUT_FACTOR} election timeouts.
+     * Returns whether this server is the leader and a quorum has responded within the election
+     * timeout plus {@link #STEP_DOWN_MARGIN_MILLIS}.
      *
      * <p>This condition is weaker than holding the {@linkplain #holdsLease lease}. On a slow link,
      * responses may arrive too late to renew the lease. A leader in that situation still commits
@@ -236,15 +236,15 @@ public record RaftMembers(
     boolean hasQuorumContact() {
         return holdsLease()
                 || node.query(this::millisSinceQuorumContact, Long.MAX_VALUE)
-                        <= STEP_DOWN_TIMEOUT_FACTOR * JraftOptions.electionTimeoutMillis(config);
+                        <= config.options().electionTimeoutMillis() + STEP_DOWN_MARGIN_MILLIS;
     }
 
     /**
      * Returns whether JRaft's quorum check may run now. JRaft makes the leader step down after a
      * single election timeout without a quorum, which is too soon. The check is therefore skipped
-     * while a quorum is late to respond. It resumes when a quorum responds, or after {@link
-     * #STEP_DOWN_TIMEOUT_FACTOR} election timeouts. During election backoff, that limit is
-     * multiplied by the backoff factor.
+     * while a quorum is late to respond. It resumes when a quorum responds, or after the limit of
+     * {@link #hasQuorumContact}. During election backoff, that limit is multiplied by the backoff
+     * factor.
      */
     boolean shouldCheckQuorum() {
         long quorumContactMillis;
@@ -256,11 +256,10 @@ public record RaftMembers(
         } catch (IllegalStateException noLongerLeader) {
             return true;
         }
-        int timeoutMillis = JraftOptions.electionTimeoutMillis(config);
-        int stepDownFactor =
-                STEP_DOWN_TIMEOUT_FACTOR * RaftTimers.factor(node.getNodeId().toString());
+        int timeoutMillis = config.options().electionTimeoutMillis();
+        int backoffFactor = RaftTimers.factor(node.getNodeId().toString());
         return quorumContactMillis <= timeoutMillis / 2
-                || quorumContactMillis > stepDownFactor * timeoutMillis;
+                || quorumContactMillis > backoffFactor * (timeoutMillis + STEP_DOWN_MARGIN_MILLIS);
     }
 
     /**

@@ -50,10 +50,13 @@ public final class RaftTimers implements RaftTimerFactory {
             new ConcurrentHashMap<>();
 
     /**
-     * Postpones a node's quorum check until the condition returns true. The quorum check makes a
-     * leader step down if it has lost contact with a quorum. Call this before the node starts.
+     * Sets up the timers of a node that is about to start.
+     *
+     * @param condition postpones the quorum check while it is false. That check makes a leader step
+     *     down if it has lost contact with a quorum.
      */
-    static void setQuorumCheckCondition(String name, BooleanSupplier condition) {
+    static void register(String name, int electionTimeoutMillis, BooleanSupplier condition) {
+        BACKOFFS.put(name, new ElectionBackoff(electionTimeoutMillis));
         QUORUM_CHECK_CONDITIONS.put(name, condition);
     }
 
@@ -74,7 +77,7 @@ public final class RaftTimers implements RaftTimerFactory {
     }
 
     private static ElectionBackoff backoffFor(String name) {
-        return BACKOFFS.computeIfAbsent(nodeName(name), first -> new ElectionBackoff());
+        return BACKOFFS.getOrDefault(nodeName(name), ElectionBackoff.NONE);
     }
 
     /**

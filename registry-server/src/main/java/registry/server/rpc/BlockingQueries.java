@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryBudget;
+import registry.common.os.HeapMonitor;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.RpcRoute;
@@ -76,7 +78,7 @@ public final class BlockingQueries implements AutoCloseable {
 
     /** The maximum size of a response that cannot be streamed. It must fit in a send queue. */
     private static final long MAX_BUFFERED_RESPONSE_BYTES =
-            Math.min(32 << 20, MemoryPool.RPC_CONNECTIONS.size() / 8 * 7);
+            Math.min(32 << 20, MemoryBudget.CONNECTIONS.bytes() / 2);
 
     /**
      * The maximum wait time for a blocking query whose {@code ?index} is higher than the leader's
@@ -116,7 +118,7 @@ public final class BlockingQueries implements AutoCloseable {
 
     /** Creates a response cache. It must be cleared whenever a snapshot replaces the state. */
     public static ResponseCache newCache() {
-        return new ResponseCache(MemoryPool.RESPONSE_CACHE.size());
+        return new ResponseCache(MemoryBudget.AUXILIARY.bytes());
     }
 
     /**
@@ -478,7 +480,7 @@ public final class BlockingQueries implements AutoCloseable {
             // The buffer, the body and the encoded reply exist at the same time.
             int maxBytes = (int) MAX_BUFFERED_RESPONSE_BYTES;
             while (maxBytes > MAX_CACHED_RESPONSE_BYTES
-                    && MemoryPool.isHeapNearlyFull(4L * maxBytes)) {
+                    && HeapMonitor.ofProcess().checkNearlyFull(4L * maxBytes)) {
                 maxBytes /= 2;
             }
             ApiResponse buffered = reply.buffered(maxBytes);
@@ -486,7 +488,7 @@ public final class BlockingQueries implements AutoCloseable {
                 return buffered;
             }
             throw maxBytes < MAX_BUFFERED_RESPONSE_BYTES
-                    ? MemoryPool.RPC_STREAMS.exhausted()
+                    ? ClientQuota.exhausted()
                     : new ApiException(
                             ApiException.Kind.TOO_LARGE,
                             "The response exceeds the %d MiB limit for responses that cannot be streamed; request less data"

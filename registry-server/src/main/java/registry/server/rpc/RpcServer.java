@@ -6,10 +6,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -18,7 +15,9 @@ import registry.api.ApiException;
 import registry.api.Member;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.FairScheduler;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
+import registry.common.limit.WriteQuotas;
+import registry.common.task.Cancellation;
 import registry.rpc.ApiResponse;
 import registry.rpc.ChunkWriter;
 import registry.rpc.Datacenters;
@@ -35,26 +34,25 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 
 /**
- * The handler of RPC requests from agents and other servers. Each blocking read runs on a virtual
- * thread, which is interrupted when the caller cancels the read or the connection closes.
+ * The handler of RPC requests from agents and other servers. A request is charged to its connection
+ * until it has reserved memory, and then runs on a virtual thread. A queued request and a running
+ * read are interrupted when the caller cancels them or the connection closes.
  */
 public final class RpcServer implements PeerConnection.Handler {
 
     private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
 
+    private static final Executor THREADS = task -> Thread.ofVirtual().name("rpc-call").start(task);
+
+    /** The memory of a call without its request: its thread, its plan and its watches. */
+    private static final int CALL_BYTES = 6 << 10;
+
     /**
-     * The limit for pending writes. A small write is charged to its connection, but can outlive it.
-     * Each write therefore also counts here, up to the size from which it has its own reservation.
+     * The size of a connection's queue at which further reads and large writes are rejected. A
+     * flood of the sending agent thus costs it neither the connection nor its check results.
      */
-    private static final int MAX_PENDING_WRITE_KIB = 4096;
-
-    private static final Executor WRITE_THREADS =
-            task -> Thread.ofVirtual().name("rpc-call").start(task);
-    private static final Executor READ_THREADS =
-            task -> Thread.ofVirtual().name("rpc-read").start(task);
-
-    /** The memory of a pending read without its request: its thread, its plan and its watches. */
-    private static final int READ_BYTES = 6 << 10;
+    private static final long MAX_QUEUED_BYTES =
+            Math.min(40 << 20, MemoryBudget.CONNECTIONS.bytes() / 2);
 
     /** The copies of a request's strings that a read keeps, for example in its watches. */
     private static final int COPIES_PER_READ = 3;
@@ -64,10 +62,17 @@ public final class RpcServer implements PeerConnection.Handler {
     private final Supplier<@Nullable Member> self;
     private final Datacenters datacenters;
     private final RpcRoute.Lookup routes;
-    private final Semaphore writePermits = new Semaphore(MAX_PENDING_WRITE_KIB);
 
-    /** The reads in progress, by connection and by the caller's attempt ID. */
-    private final Map<PeerConnection, Map<Long, RemoteRead>> reads = new ConcurrentHashMap<>();
+    // Visible for testing.
+    final WriteQuotas writes = new WriteQuotas();
+    final ClientQuota reads = MemoryBudget.READS.newQuota();
+
+    private final ClientQuota streams = MemoryBudget.READS.newQuota();
+
+    private final ClientQuota blockingQueries = MemoryBudget.BLOCKING_QUERIES.newQuota();
+
+    /** The calls in progress, by connection and by {@link RemoteCall#key}. */
+    private final Map<PeerConnection, Map<Object, RemoteCall>> calls = new ConcurrentHashMap<>();
 
     /**
      * Creates a handler.
@@ -107,14 +112,14 @@ public final class RpcServer implements PeerConnection.Handler {
 
     @Override
     public void opened(PeerConnection peerConnection) {
-        reads.put(peerConnection, new ConcurrentHashMap<>());
+        calls.put(peerConnection, new ConcurrentHashMap<>());
     }
 
     @Override
     public void closed(PeerConnection peerConnection) {
-        Map<Long, RemoteRead> running = reads.remove(peerConnection);
+        Map<Object, RemoteCall> running = calls.remove(peerConnection);
         if (running != null) {
-            running.values().forEach(RemoteRead::cancel);
+            running.values().forEach(RemoteCall::cancel);
         }
     }
 
@@ -124,7 +129,7 @@ public final class RpcServer implements PeerConnection.Handler {
             switch (request.type()) {
                 case RpcCodec.FETCH_CHUNK -> fetchChunk(request);
                 case RpcCodec.CANCEL -> {
-                    RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
+                    RemoteCall read = running(request, RpcCodec.decodeAttemptId(request.body()));
                     if (read != null) {
                         read.cancel();
                     }
@@ -161,10 +166,16 @@ public final class RpcServer implements PeerConnection.Handler {
             // there.
             datacenters.in(frame.request().datacenter());
         }
-        if (frame.request().isWrite()) {
-            write(request, frame);
+        ServerRequest call = frame.request();
+        long bytes =
+                CALL_BYTES
+                        + COPIES_PER_READ * call.heapBytes()
+                        + (long) (WriteQuotas.COPIES_PER_BODY - COPIES_PER_READ)
+                                * call.body().length;
+        if (call.isWrite()) {
+            new RemoteCall(request, frame, 0).admit(writes.forSize(bytes), bytes);
         } else {
-            read(request, frame);
+            read(request, frame, bytes);
         }
     }
 
@@ -174,44 +185,13 @@ public final class RpcServer implements PeerConnection.Handler {
             return task.call();
         } catch (ApiException e) {
             return RpcCodec.error(e);
-        } catch (ExecutionException e) {
-            return RpcCodec.error(ApiException.of(e));
+
         } catch (InterruptedException e) {
             return RpcCodec.error(ClientQuota.exhausted());
         } catch (Exception e) {
             log.warn("failed to handle RPC request: method={} error=\"{}\"", method, e.toString());
             return RpcCodec.error(new ApiException(ApiException.Kind.INTERNAL, e.toString(), e));
         }
-    }
-
-    private void write(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
-        int kib =
-                Math.ceilDiv(
-                        Math.min(request.body().length, PeerConnection.MAX_UNRESERVED_BYTES), 1024);
-        if (!writePermits.tryAcquire(kib)) {
-            throw new ApiException(
-                    ApiException.Kind.OVERLOADED, "too many pending RPC writes, try again later");
-        }
-        ServerRequest serverRequest = withAgent(request, frame);
-        request.retain();
-        FairScheduler.REQUESTS.execute(
-                serverRequest.client(),
-                WRITE_THREADS,
-                () -> {
-                    try {
-                        // Skip the write if the caller has disconnected in the meantime, for
-                        // example during a long pause of this process.
-                        if (request.connection().isOpen()) {
-                            request.reply(
-                                    encodeResult(
-                                            serverRequest.route().name(),
-                                            () -> apply(frame, serverRequest)));
-                        }
-                    } finally {
-                        request.release();
-                        writePermits.release(kib);
-                    }
-                });
     }
 
     /**
@@ -226,12 +206,6 @@ public final class RpcServer implements PeerConnection.Handler {
                 ? sent
                 : sent.withClient(
                         request.connection().host() + ReadThrottle.AGENT_SEPARATOR + sent.client());
-    }
-
-    private byte[] apply(RpcCodec.RpcRequest frame, ServerRequest serverRequest)
-            throws InterruptedException {
-        return RpcCodec.encodeResponse(
-                WriteContext.as(frame.write(), () -> reply(frame, serverRequest)));
     }
 
     /**
@@ -249,14 +223,12 @@ public final class RpcServer implements PeerConnection.Handler {
      * Serves a read. If a blocking query cannot reserve the memory to wait, it is served like any
      * other read, and is rejected only if its result has not changed.
      */
-    private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
+    private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame, long bytes) {
         InetAddress agent = request.connection().address();
-        long bytes = READ_BYTES + COPIES_PER_READ * frame.request().heapBytes();
         long minIndex = frame.request().minIndex();
-        ClientQuota.Permit permit =
-                minIndex == 0 ? null : MemoryPool.RPC_BLOCKING.tryReserve(agent, bytes);
+        ClientQuota.Permit permit = minIndex == 0 ? null : blockingQueries.tryAcquire(agent, bytes);
         if (permit != null) {
-            start(request, frame, permit, 0);
+            new RemoteCall(request, frame, 0).start(permit);
             return;
         }
         RpcCodec.RpcRequest nonBlocking =
@@ -274,142 +246,147 @@ public final class RpcServer implements PeerConnection.Handler {
             request.reply(RpcCodec.encodeResponse(immediate));
             return;
         }
-        permit = MemoryPool.RPC_READS.tryReserve(agent, bytes);
-        if (permit == null) {
-            throw MemoryPool.RPC_READS.exhausted();
-        }
-        start(request, nonBlocking, permit, minIndex);
+        new RemoteCall(request, nonBlocking, minIndex).admit(reads, bytes);
     }
 
     private static ApiResponse requireChanged(ApiResponse response, long knownIndex) {
         if (knownIndex != 0 && Long.compareUnsigned(response.index(), knownIndex) <= 0) {
-            throw MemoryPool.RPC_BLOCKING.exhausted();
+            throw MemoryBudget.tooManyBlockingQueries();
         }
         return response;
     }
 
-    private void start(
-            PeerConnection.Request request,
-            RpcCodec.RpcRequest frame,
-            ClientQuota.Permit permit,
-            long knownIndex) {
-        Map<Long, RemoteRead> running = reads.get(request.connection());
-        if (running == null) {
-            permit.close();
-            return;
-        }
-        // Decoding a body makes more copies than the permit covers.
-        if (frame.request().body().length == 0) {
-            request.release();
-        }
-        var read = new RemoteRead(request, frame, running, permit, knownIndex);
-        RemoteRead replaced = running.put(frame.id(), read);
-        if (replaced != null) {
-            // Otherwise a caller that reuses an ID would leave a read that outlives the connection.
-            replaced.cancel();
-        }
-        FairScheduler.REQUESTS.execute(read.serverRequest.client(), READ_THREADS, read);
-        if (!request.connection().isOpen()) {
-            read.cancel();
-        }
-    }
-
-    private @Nullable RemoteRead running(PeerConnection.Request request, long id) {
-        Map<Long, RemoteRead> running = reads.get(request.connection());
+    private @Nullable RemoteCall running(PeerConnection.Request request, long id) {
+        Map<Object, RemoteCall> running = calls.get(request.connection());
         return running == null ? null : running.get(id);
     }
 
     private void fetchChunk(PeerConnection.Request request)
             throws RpcCodec.MalformedFrameException {
-        RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
+        RemoteCall read = running(request, RpcCodec.decodeAttemptId(request.body()));
         if (read == null) {
             throw new ApiException(
                     ApiException.Kind.INTERNAL,
                     "rpc: cannot fetch the next chunk: no streamed response with this ID is in progress");
         }
-        Thread.ofVirtual().name("rpc-chunk").start(() -> request.reply(read.nextChunk()));
+        THREADS.execute(() -> request.reply(read.nextChunk()));
     }
 
-    /**
-     * A read request from a remote caller. It is tracked until its response has been sent
-     * completely or it is canceled.
-     */
-    private final class RemoteRead implements Runnable {
+    /** A request from a remote caller, which is tracked until its response has been sent. */
+    private final class RemoteCall {
         private final PeerConnection.Request request;
-        private final long id;
+        private final RpcCodec.RpcRequest frame;
         private final ServerRequest serverRequest;
-        private final Map<Long, RemoteRead> running;
-        private final ClientQuota.Permit permit;
-
+        private final long knownIndex;
+        private final Cancellation cancellation = new Cancellation();
         private final ChunkWriter chunks = new ChunkWriter();
 
-        // Reading and writing each run in a FutureTask, so that canceling a step cannot interrupt
-        // the thread after that step has finished.
-        private final FutureTask<ApiResponse> reading;
-        private final FutureTask<Boolean> writing = new FutureTask<>(this::write, true);
-
         /**
-         * The body to send in chunks, or null if the response fits in one frame. Confined to the
-         * read's thread.
+         * The attempt ID of a read. A write has its own key, because it cannot be canceled by ID.
          */
+        private final Object key;
+
+        /** The body to send in chunks, or null if the response fits in one frame. */
         private @Nullable StreamingBody content;
 
         /**
-         * Creates a read.
+         * Registers a call.
          *
-         * @param running the reads in progress on the connection, by attempt ID. This read removes
-         *     itself from the map when it ends.
-         * @param permit the read's memory, which is released when {@link #run} returns. A canceled
-         *     read still holds its request while it is queued or running.
          * @param knownIndex the index that the response must exceed, or 0 to accept any response
          */
-        RemoteRead(
-                PeerConnection.Request request,
-                RpcCodec.RpcRequest frame,
-                Map<Long, RemoteRead> running,
-                ClientQuota.Permit permit,
-                long knownIndex) {
+        RemoteCall(PeerConnection.Request request, RpcCodec.RpcRequest frame, long knownIndex) {
             this.request = request;
-            this.permit = permit;
-            this.id = frame.id();
-            this.running = running;
+            this.frame = frame;
+            this.knownIndex = knownIndex;
             serverRequest = withAgent(request, frame);
-            reading =
-                    new FutureTask<>(() -> requireChanged(reply(frame, serverRequest), knownIndex));
+            key = serverRequest.isWrite() ? this : frame.id();
+            Map<Object, RemoteCall> running = calls.get(request.connection());
+            RemoteCall replaced = running == null ? null : running.put(key, this);
+            if (replaced != null) {
+                // A caller that reuses an ID must not leave a read that outlives the connection.
+                replaced.cancel();
+            }
+            if (!request.connection().isOpen()) {
+                cancel();
+            }
         }
 
-        @Override
-        public void run() {
+        /** Starts the call, or queues it until the quota has room. Does not block. */
+        void admit(ClientQuota quota, long bytes) {
+            PeerConnection connection = request.connection();
+            ClientQuota.Permit permit = quota.tryAcquire(connection.address(), bytes);
+            boolean isSmallWrite = serverRequest.isWrite() && bytes <= WriteQuotas.MAX_SMALL_BYTES;
+            if (permit != null) {
+                start(permit);
+            } else if (isSmallWrite || connection.activeBytes() <= MAX_QUEUED_BYTES) {
+                request.release(CALL_BYTES / 2 + serverRequest.heapBytes());
+                THREADS.execute(() -> awaitMemory(quota, bytes));
+            } else {
+                rejectAsOverloaded();
+            }
+        }
+
+        private void awaitMemory(ClientQuota quota, long bytes) {
+            cancellation.begin();
             try {
-                respond();
-            } finally {
-                running.remove(id, this);
-                permit.close();
+                ClientQuota.Permit permit = quota.acquire(request.connection().address(), bytes);
+                cancellation.end();
+                start(permit);
+            } catch (ApiException | InterruptedException e) {
+                rejectAsOverloaded();
             }
         }
 
-        private void respond() {
-            reading.run();
-            // Clear the interrupt status, so that it cannot disrupt the following write to a
-            // connection that other requests share.
-            Thread.interrupted();
-            if (!reading.isCancelled()) {
-                request.reply(encodeResult(serverRequest.route().name(), this::firstFrame));
+        private void rejectAsOverloaded() {
+            request.reply(RpcCodec.error(ClientQuota.exhausted()));
+            unregister();
+        }
+
+        /** Runs the call in the background, and closes the permit when the call has ended. */
+        void start(ClientQuota.Permit permit) {
+            request.release(0);
+            FairScheduler.REQUESTS.execute(
+                    serverRequest.client(),
+                    THREADS,
+                    () -> {
+                        try (permit) {
+                            run();
+                        } finally {
+                            unregister();
+                        }
+                    });
+        }
+
+        private void run() {
+            // The caller may have disconnected, for example during a long pause of this process.
+            if (cancellation.isCanceled()) {
+                request.reject("dropped");
+                return;
             }
-            writing.run();
+            request.reply(
+                    encodeResult(
+                            serverRequest.route().name(),
+                            serverRequest.isWrite() ? this::write : this::read));
+            if (content != null) {
+                cancellation.begin();
+                chunks.write(streams, request.connection().address(), content);
+            }
+        }
+
+        private byte[] write() throws InterruptedException {
+            return RpcCodec.encodeResponse(
+                    WriteContext.as(frame.write(), () -> reply(frame, serverRequest)));
         }
 
         /** Returns the encoded response, or only its header if the body is fetched in chunks. */
-        private byte[] firstFrame() throws ExecutionException, InterruptedException {
-            ApiResponse reply = reading.get();
-            content = reply.content();
-            return RpcCodec.encodeResponse(reply);
-        }
-
-        private void write() {
-
-            if (content != null) {
-                chunks.write(request.connection().address(), content);
+        private byte[] read() throws InterruptedException {
+            cancellation.begin();
+            try {
+                ApiResponse reply = requireChanged(reply(frame, serverRequest), knownIndex);
+                content = reply.content();
+                return RpcCodec.encodeResponse(reply);
+            } finally {
+                cancellation.end();
             }
         }
 
@@ -418,10 +395,15 @@ public final class RpcServer implements PeerConnection.Handler {
         }
 
         void cancel() {
-            reading.cancel(true);
-            writing.cancel(true);
-            running.remove(id, this);
-            request.reject("dropped");
+            cancellation.cancel();
+            unregister();
+        }
+
+        private void unregister() {
+            Map<Object, RemoteCall> running = calls.get(request.connection());
+            if (running != null) {
+                running.remove(key, this);
+            }
         }
     }
 }

@@ -3,6 +3,7 @@ package registry.server.rpc;
 import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -16,7 +17,8 @@ import registry.server.state.StateStore;
  * number of CPUs (at least one), so that small requests are not starved.
  *
  * <p>A slow client keeps the old state in memory, including rows that have since been replaced or
- * deleted. When those rows exceed an eighth of the heap, the writing thread is interrupted.
+ * deleted. When those rows may exceed an eighth of the heap, and half of the heap is in use, the
+ * writing thread is interrupted.
  */
 public final class ThrottledBody implements StreamingBody {
     private static final Semaphore CPU_PERMITS =
@@ -38,20 +40,23 @@ public final class ThrottledBody implements StreamingBody {
     public void writeTo(OutputStream out) throws IOException {
         Thread writer = Thread.currentThread();
         Thread guard = Thread.ofVirtual().name("slow-reader-watchdog").start(() -> watch(writer));
-        CPU_PERMITS.acquireUninterruptibly();
+        var throttled = new PermitReleasingStream(out);
         try {
-            var chunks = new BufferedOutputStream(new PermitReleasingStream(out), CHUNK_BYTES);
+            throttled.acquire();
+            var chunks = new BufferedOutputStream(throttled, CHUNK_BYTES);
             content.writeTo(chunks);
             chunks.flush();
         } finally {
-            CPU_PERMITS.release();
+            throttled.release();
             guard.interrupt();
         }
     }
 
     private void watch(Thread writer) {
+        Runtime jvm = Runtime.getRuntime();
         while (!Thread.interrupted()) {
-            if (store.replacedBytes() > maxReplacedBytes) {
+            if (store.replacedBytes() > maxReplacedBytes
+                    && jvm.totalMemory() - jvm.freeMemory() > jvm.maxMemory() / 2) {
                 writer.interrupt();
             }
             LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
@@ -60,17 +65,33 @@ public final class ThrottledBody implements StreamingBody {
 
     /** A stream that releases the CPU permit while a write blocks on the client. */
     private static final class PermitReleasingStream extends FilterOutputStream {
+        private boolean hasPermit;
+
         PermitReleasingStream(OutputStream out) {
             super(out);
         }
 
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
-            CPU_PERMITS.release();
+            release();
+            out.write(bytes, from, length);
+            acquire();
+        }
+
+        void acquire() throws InterruptedIOException {
             try {
-                out.write(bytes, from, length);
-            } finally {
-                CPU_PERMITS.acquireUninterruptibly();
+                CPU_PERMITS.acquire();
+                hasPermit = true;
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new InterruptedIOException("the response was aborted");
+            }
+        }
+
+        void release() {
+            if (hasPermit) {
+                hasPermit = false;
+                CPU_PERMITS.release();
             }
         }
 

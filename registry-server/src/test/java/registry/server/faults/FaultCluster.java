@@ -24,7 +24,7 @@ import registry.server.faults.FaultyNetwork.LinkCondition;
 
 /** An in-process cluster whose servers can be crashed and restarted. */
 final class FaultCluster implements AutoCloseable {
-    private static final int RAFT_MULTIPLIER = 1;
+    private static final int ELECTION_TIMEOUT_MILLIS = 300;
 
     private static final AutopilotConfig IMMEDIATE_PROMOTION =
             AutopilotConfig.DEFAULT.withServerStabilizationTime(Duration.ZERO);
@@ -109,7 +109,7 @@ final class FaultCluster implements AutoCloseable {
                         builder.options =
                                 ServerConfig.Options.of(options -> {
                                     options.bootstrapExpect = nodes.size();
-                                    options.raftMultiplier = RAFT_MULTIPLIER;
+                                    options.electionTimeoutMillis = ELECTION_TIMEOUT_MILLIS;
                                     options.raftSnapshotBytes = SNAPSHOT_BYTES;
                                     options.autopilot = IMMEDIATE_PROMOTION;
                                 });

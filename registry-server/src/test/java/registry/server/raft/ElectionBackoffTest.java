@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  * indefinitely.
  */
 class ElectionBackoffTest {
-    private final ElectionBackoff electionBackoff = new ElectionBackoff();
+    private final ElectionBackoff electionBackoff = new ElectionBackoff(1_000);
     private final long now = System.nanoTime();
 
     @Test
@@ -27,10 +27,17 @@ class ElectionBackoffTest {
 
     @Test
     void failedElectionDoublesTimeoutUpToLimit() {
-        for (int factor : new int[] {2, 4, 8, 16, 16}) {
+        for (int factor : new int[] {2, 4, 8, 8}) {
             electionBackoff.onElectionFailed(now);
             assertThat(electionBackoff.factor(now)).isEqualTo(factor);
         }
+    }
+
+    @Test
+    void doesNotExtendLongTimeout() {
+        var backoff = new ElectionBackoff(5_000);
+        backoff.onElectionFailed(now);
+        assertThat(backoff.factor(now)).isOne();
     }
 
     @Test
@@ -63,6 +70,8 @@ class ElectionBackoffTest {
 
     @Test
     void appliesBackoffToTimersOfSameNodeOnly() throws Exception {
+        RaftTimers.register("<a>", 1_000, () -> true);
+        RaftTimers.register("<b>", 1_000, () -> true);
         var timers = new RaftTimers();
         Timer votes = timers.getVoteTimer(false, "JRaft-VoteTimer-<a>");
         measureDelayMillis(votes, 1);
@@ -83,7 +92,7 @@ class ElectionBackoffTest {
     @Test
     void postponesQuorumCheckUntilConditionHolds() throws Exception {
         var checks = new AtomicInteger();
-        RaftTimers.setQuorumCheckCondition("<c>", () -> checks.incrementAndGet() == 4);
+        RaftTimers.register("<c>", 1_000, () -> checks.incrementAndGet() == 4);
         try {
             Timer stepDownTimer =
                     new RaftTimers().getStepDownTimer(false, "JRaft-StepDownTimer-<c>");

@@ -46,7 +46,7 @@ class RaftClusterTest {
 
     private final Map<String, InetSocketAddress> addresses = new ConcurrentHashMap<>();
     private final Map<String, Member> members = new LinkedHashMap<>();
-    private int raftMultiplier = 5;
+    private int electionTimeoutMillis = 500;
 
     /** The Raft ID of the server to and from which no new connection is opened. */
     private volatile String isolated = "";
@@ -218,7 +218,7 @@ class RaftClusterTest {
     void newClusterElectsLeaderWithoutElectionTimeout() throws IOException {
         stopAll();
         members.clear();
-        raftMultiplier = 600;
+        electionTimeoutMillis = 60_000;
         bootstrap(List.of("m1", "m2", "m3"));
 
         await().atMost(30, SECONDS)
@@ -304,6 +304,20 @@ class RaftClusterTest {
                 .containsEntry("term", String.valueOf(entryTerm + 100))
                 .containsEntry("last_log_term", String.valueOf(entryTerm))
                 .containsEntry("last_snapshot_term", "0");
+    }
+
+    @Test
+    void consistentReadWaitsForSlowCommand() throws Exception {
+        Member leader = leader();
+        CompletableFuture<Void> read;
+        synchronized (leader.stateMachine) {
+            var _ = leader.consensus.propose(RecordingStateMachine.command(0, 0));
+            await().atMost(10, SECONDS)
+                    .until(() -> others(leader).getFirst().stateMachine.numbers().length == 1);
+            read = leader.consensus.readIndex();
+            await().during(3, SECONDS).until(() -> !read.isDone());
+        }
+        read.get(20, SECONDS);
     }
 
     @Test
@@ -478,7 +492,7 @@ class RaftClusterTest {
      */
     @Test
     void slowFollowerDisksDoNotCauseElection() throws IOException {
-        raftMultiplier = 15;
+        electionTimeoutMillis = 1_500;
         for (Member member : members.values()) {
             member.stop();
             member.open();
@@ -641,7 +655,7 @@ class RaftClusterTest {
         }
 
         void start(List<String> initialVoters) throws IOException {
-            ServerConfig config = TestServer.config(dir, 40_000, raftMultiplier);
+            ServerConfig config = TestServer.config(dir, 40_000, electionTimeoutMillis);
             RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeId());
             if (!initialVoters.isEmpty()) {
                 storage.bind("c1", initialVoters);

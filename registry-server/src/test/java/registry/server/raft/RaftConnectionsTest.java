@@ -141,7 +141,7 @@ class RaftConnectionsTest {
                 NodeStore store = NodeStore.open(dir)) {
             // Use an election timeout of one minute, because the test sends no periodic heartbeats
             // and the follower must not forget its leader.
-            ServerConfig config = TestServer.config(dir, TestServer.SNAPSHOT_BYTES, 600);
+            ServerConfig config = TestServer.config(dir, TestServer.SNAPSHOT_BYTES, 60_000);
             RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeId());
             storage.bind("c1", List.of(storage.raftId(), "peer"));
             InetSocketAddress at = transport.listen(LOOPBACK);

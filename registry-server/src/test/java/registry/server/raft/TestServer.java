@@ -54,10 +54,10 @@ final class TestServer implements AutoCloseable {
     }
 
     static ServerConfig config(Path dir, long snapshotBytes) {
-        return config(dir, snapshotBytes, 5);
+        return config(dir, snapshotBytes, 500);
     }
 
-    static ServerConfig config(Path dir, long snapshotBytes, int raftMultiplier) {
+    static ServerConfig config(Path dir, long snapshotBytes, int electionTimeoutMillis) {
         return ServerConfig.of(
                 dir,
                 builder -> {
@@ -65,7 +65,7 @@ final class TestServer implements AutoCloseable {
                     builder.nodeId = NODE_ID;
                     builder.options =
                             ServerConfig.Options.of(options -> {
-                                options.raftMultiplier = raftMultiplier;
+                                options.electionTimeoutMillis = electionTimeoutMillis;
                                 options.raftSnapshotBytes = snapshotBytes;
                             });
                 });

@@ -11,9 +11,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -31,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -54,7 +52,6 @@ import registry.rpc.transport.TransportTls;
 import registry.server.ServerRoutes;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
-import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 
@@ -321,7 +318,7 @@ class LeaderForwarderTest {
                         .toList();
         // Long keys fill the address's share with few queries.
         String key = "k".repeat(10_000);
-        long fitting = MemoryPool.RPC_BLOCKING.clientShare() / (2L * key.length());
+        long fitting = MemoryBudget.BLOCKING_QUERIES.bytes() / (2L * key.length());
         ServerRequest never = get(key, Long.MAX_VALUE, Consistency.STALE);
         var rejections = new ConcurrentLinkedQueue<Throwable>();
         for (int n = 0; n < fitting && rejections.isEmpty(); n++) {
@@ -337,7 +334,7 @@ class LeaderForwarderTest {
                 .allSatisfy(e ->
                         assertThat(e)
                                 .hasMessageContaining(
-                                        "Not enough memory for blocking RPC queries"));
+                                        "Not enough memory for more blocking queries"));
     }
 
     private int forwardedCount() {
@@ -681,25 +678,5 @@ class LeaderForwarderTest {
         }
         assertThat(leader.consensus.index()).as("seed %d", seed).isEqualTo(before);
         assertThat(write(forwarder, set("a", "1"))).isTrue();
-    }
-
-    @Test
-    void largeForwardedRequestWaitsOnlyForItsOwnClient() throws InterruptedException {
-        ServerRequest small = ServerRequest.of(CatalogEndpoint.SERVICE, "web");
-        ServerRequest large =
-                ServerRequest.of(
-                        CatalogEndpoint.SERVICE,
-                        "web",
-                        Map.of("tag", Collections.nCopies(200, "some-tag")));
-        assertThat(forwarder.call(small).status()).isEqualTo(200);
-        try (var _ =
-                MemoryPool.FORWARDED_REQUESTS.reserve(
-                        "flooder", MemoryPool.FORWARDED_REQUESTS.clientShare())) {
-            var delayed = new TestServer.Pending(() -> forwarder.call(large.withClient("flooder")));
-            assertThat(forwarder.call(large.withClient("other")).status()).isEqualTo(200);
-            assertThat(forwarder.call(small.withClient("flooder")).status()).isEqualTo(200);
-            assertThatThrownBy(delayed::join)
-                    .hasMessageContaining("Not enough memory for large forwarded requests");
-        }
     }
 }

@@ -12,10 +12,9 @@ import java.util.concurrent.CompletableFuture;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.Isolated;
 import registry.api.KvWrite;
 import registry.api.json.Json;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.ClientQuota;
 import registry.rpc.ApiResponse;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
@@ -29,7 +28,6 @@ import registry.server.ServerRoutes;
 import registry.server.TestServer;
 import registry.server.kv.KvEndpoint;
 
-@Isolated("The memory pools are shared by the whole process.")
 class RpcServerTest {
     private static final String LEADER = "127.0.0.1:8300";
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
@@ -66,40 +64,51 @@ class RpcServerTest {
             new LeaderForwarder(
                     leader, transport, "n1", LEADER, Datacenters.NONE, ServerRoutes::find);
 
+    private final RpcServer server =
+            new RpcServer(leader, forwarder, () -> null, Datacenters.NONE, ServerRoutes::find);
+
     @Test
     void chargesCanceledReadUntilItEnds() throws IOException {
-        assertChargedUntilEnd(MemoryPool.RPC_READS, ServerRequest.of(KvEndpoint.GET, "a"));
+        assertChargedUntilEnd(server.reads, ServerRequest.of(KvEndpoint.GET, "a"));
     }
 
     @Test
     void chargesWriteOfClosedConnectionUntilItEnds() throws IOException {
-        var write = new KvWrite(KvWrite.Verb.SET, "a", new byte[100_000], 0, 0, null);
-        assertChargedUntilEnd(MemoryPool.RPC_REQUESTS, TestServer.request(write));
+        assertChargedUntilEnd(server.writes.forSize(Long.MAX_VALUE), write(100_000));
     }
 
     @Test
-    void limitsTotalSizeOfSmallWritesFromClosedConnections() throws Exception {
-        transport.serve(forwarder.service());
-        InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
-        var write = new KvWrite(KvWrite.Verb.SET, "a", new byte[15_000], 0, 0, null);
-        try {
-            for (int sent = 0; !isRejected(address, TestServer.request(write)); sent++) {
-                assertThat(sent * write.value().length).as("pending bytes").isLessThan(5 << 20);
-            }
-        } finally {
-            leader.response.complete(ApiResponse.json(Json.write(true)));
-        }
-        await().until(() -> !isRejected(address, TestServer.request(write)));
+    void chargesSmallWriteOfClosedConnectionUntilItEnds() throws IOException {
+        assertChargedUntilEnd(server.writes.forSize(0), write(15_000));
     }
 
-    /** Sends a request, and closes the connection as soon as the leader has the request. */
-    private boolean isRejected(InetSocketAddress address, ServerRequest request) throws Exception {
-        leader.isCalled = false;
+    @Test
+    void queuesLargeWritesWithoutDelayingSmallOnesAndDropsThoseOfClosedConnections()
+            throws Exception {
+        leader.response.complete(ApiResponse.json(Json.write(true)));
+        transport.serve(server.service("n1"));
+        InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
+        ClientQuota large = server.writes.forSize(Long.MAX_VALUE);
         try (var client = new Transport(() -> "", null)) {
-            var pending = send(client, address, request);
-            QUICKLY.until(() -> leader.isCalled || pending.isDone());
-            return !leader.isCalled;
+            TestServer.Pending queued;
+            try (var _ = large.acquire(LOOPBACK, Long.MAX_VALUE)) {
+                try (var leaving = new Transport(() -> "", null)) {
+                    send(leaving, address, write(100_000));
+                    QUICKLY.until(() -> large.queueLength() == 1);
+                }
+                QUICKLY.until(() -> large.queueLength() == 0);
+                queued = send(client, address, write(100_000));
+                QUICKLY.until(() -> large.queueLength() == 1);
+                assertThat(leader.isCalled).isFalse();
+                assertThat(TestServer.get(send(client, address, write(10))).status())
+                        .isEqualTo(200);
+            }
+            assertThat(TestServer.get(queued).status()).isEqualTo(200);
         }
+    }
+
+    private static ServerRequest write(int bytes) {
+        return TestServer.request(new KvWrite(KvWrite.Verb.SET, "a", new byte[bytes], 0, 0, null));
     }
 
     private static TestServer.Pending send(
@@ -112,25 +121,20 @@ class RpcServerTest {
                 () -> new RemoteServer("n1", peer, false).send(request, retry));
     }
 
-    private void assertChargedUntilEnd(MemoryPool pool, ServerRequest request) throws IOException {
-        await().until(() -> isUnused(pool));
-        transport.serve(forwarder.service());
+    private void assertChargedUntilEnd(ClientQuota quota, ServerRequest request)
+            throws IOException {
+        await().until(() -> quota.used() == 0);
+        transport.serve(server.service("n1"));
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
         try {
             try (var client = new Transport(() -> "", null)) {
                 send(client, address, request);
                 await().until(() -> leader.isCalled);
             }
-            await().during(Duration.ofMillis(500)).until(() -> !isUnused(pool));
+            await().during(Duration.ofMillis(500)).until(() -> quota.used() > 0);
         } finally {
             leader.response.complete(ApiResponse.json(Json.write(true)));
         }
-        await().until(() -> isUnused(pool));
-    }
-
-    private static boolean isUnused(MemoryPool pool) {
-        try (var wholeShare = pool.tryReserve(LOOPBACK, pool.clientShare())) {
-            return wholeShare != null;
-        }
+        await().until(() -> quota.used() == 0);
     }
 }

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 import registry.common.harness.DropList;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.LogRateLimiter;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
 import registry.common.os.FileDescriptorLimit;
 import registry.rpc.encryption.GossipKey;
 import registry.rpc.encryption.Handshake;
@@ -52,14 +52,14 @@ public final class GossipSockets extends DefaultSocketFactory {
 
     /** The incoming connections that are not authenticated yet. They can evict only each other. */
     final ConnectionLimiter<GossipSocket> handshakes =
-            MemoryPool.GOSSIP_HANDSHAKES.newLimiter(
+            MemoryBudget.AUXILIARY.newLimiter(
                     FileDescriptorLimit.share(1),
                     MAX_CONNECTIONS_PER_ADDRESS,
                     GossipSocket::closeQuietly);
 
     /** The established connections in both directions, with their send queues. */
     final ConnectionLimiter<GossipSocket> sessions =
-            MemoryPool.GOSSIP_CONNECTIONS.newLimiter(
+            MemoryBudget.AUXILIARY.newLimiter(
                     FileDescriptorLimit.share(1),
                     MAX_CONNECTIONS_PER_ADDRESS,
                     GossipSocket::closeQuietly);

@@ -24,7 +24,8 @@ import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.common.harness.DropList;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.ClientQuota;
+import registry.common.limit.MemoryBudget;
 import registry.common.util.ByteArrays;
 
 /**
@@ -65,6 +66,8 @@ public final class GossipTcp extends TCP {
 
     /** The time allowed for reading a message body once its length has arrived. Tests reduce it. */
     volatile long readTimeoutMillis = 10_000;
+
+    private final ClientQuota largeMessages = MemoryBudget.AUXILIARY.newQuota();
 
     GossipTcp(GossipConfig config, GossipSockets sockets) {
         setSocketFactory(sockets);
@@ -197,7 +200,7 @@ public final class GossipTcp extends TCP {
                 });
         try (var _ =
                 length > QUOTA_THRESHOLD_BYTES
-                        ? MemoryPool.GOSSIP_MESSAGES.reserve(stream, 2L * length)
+                        ? largeMessages.acquire(stream, 2L * length)
                         : null) {
             byte[] message = stream.readNBytes(length);
             if (message.length < length) {

@@ -258,6 +258,10 @@ final class ForwardingHandler {
         try {
             response = serverClient.call(request);
         } catch (InterruptedException e) {
+            if (request.minIndex() == 0 && !request.params().containsKey("filter")) {
+                // Nothing watches this read for a half-close, so its connection is gone.
+                throw e;
+            }
             // The interrupt means that the client has closed the connection. The client may have
             // closed only its sending side and may still expect a response. Repeat the read without
             // waiting for a change.

@@ -45,11 +45,7 @@ record OperatorRoutes(
         RouteTable.Builder open = table.with(RequiredPermission.NONE);
         open.add("GET", "/v1/catalog/datacenters", r -> ApiResponse.json(r, datacenters()));
         open.add("GET", "/v1/coordinate/datacenters", this::datacenterCoordinates);
-        open.add(
-                "GET",
-                "/v1/status/leader",
-                status(ServerClient::leader, StatusEndpoint.LEADER),
-                RouteFlag.PROBE);
+        open.add("GET", "/v1/status/leader", status(ServerClient::leader, StatusEndpoint.LEADER));
         open.add("GET", "/v1/status/peers", status(ServerClient::peers, StatusEndpoint.PEERS));
     }
 

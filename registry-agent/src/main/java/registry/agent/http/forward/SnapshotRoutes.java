@@ -36,12 +36,6 @@ final class SnapshotRoutes {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotRoutes.class);
     private static final String PATH = "/v1/snapshot";
 
-    /**
-     * The size limit for an uploaded archive. Every server holds the archive in memory during a
-     * restore.
-     */
-    private static final long MAX_ARCHIVE_BYTES = 512L << 20;
-
     private final ForwardingHandler forwarder;
     private final String datacenter;
 
@@ -152,18 +146,9 @@ final class SnapshotRoutes {
     }
 
     private static void receive(InputStream body, Path file) throws IOException {
-        var bytes = new byte[64 << 10];
-        long total = 0;
+
         try (var out = new BufferedOutputStream(Files.newOutputStream(file))) {
-            for (int read = body.read(bytes); read >= 0; read = body.read(bytes)) {
-                out.write(bytes, 0, read);
-                total += read;
-                if (total > MAX_ARCHIVE_BYTES) {
-                    throw new ApiException(
-                            ApiException.Kind.TOO_LARGE,
-                            "Snapshot too large, max size: " + MAX_ARCHIVE_BYTES + " bytes");
-                }
-            }
+            body.transferTo(out);
         }
     }
 

@@ -7,6 +7,8 @@ import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.eclipse.jetty.io.EndPoint;
 import org.eclipse.jetty.io.ManagedSelector;
 import org.eclipse.jetty.io.SocketChannelEndPoint;
@@ -36,6 +38,9 @@ final class FairEndPoint extends SocketChannelEndPoint {
     private final Object client;
     private final RoundRobinQueue selectorQueue;
     private final Executor virtualThreads;
+
+    /** The number of blocking tasks that are queued or running. */
+    private final AtomicInteger pendingTasks = new AtomicInteger();
 
     private volatile boolean turnStarted;
     private volatile long turnStartNanos;
@@ -80,7 +85,17 @@ final class FairEndPoint extends SocketChannelEndPoint {
         Thread lastReader = reader;
         if (Invocable.getInvocationType(task) == Invocable.InvocationType.BLOCKING) {
             // A task that may block, such as a TLS handshake, must run on a virtual thread.
-            FairScheduler.REQUESTS.execute(client, virtualThreads, task);
+            pendingTasks.incrementAndGet();
+            FairScheduler.REQUESTS.execute(
+                    client,
+                    virtualThreads,
+                    () -> {
+                        try {
+                            task.run();
+                        } finally {
+                            pendingTasks.decrementAndGet();
+                        }
+                    });
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
             // A virtual thread is waiting for more of the request body, and the task only wakes
             // that thread. Queue the wakeup, so that the thread resumes when the scheduler next
@@ -91,6 +106,17 @@ final class FairEndPoint extends SocketChannelEndPoint {
             runOnSelector(task);
         }
         return null;
+    }
+
+    /**
+     * Ignores the timeout while the client is waiting for this agent, as in a burst of TLS
+     * handshakes.
+     */
+    @Override
+    protected void onIdleExpired(TimeoutException timeout) {
+        if (pendingTasks.get() == 0) {
+            super.onIdleExpired(timeout);
+        }
     }
 
     /**

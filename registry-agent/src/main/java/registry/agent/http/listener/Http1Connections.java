@@ -1,7 +1,5 @@
 package registry.agent.http.listener;
 
-import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeoutException;
@@ -101,19 +99,11 @@ final class Http1Connections extends HttpConnectionFactory {
 
         @Override
         protected HttpParser newHttpParser(HttpCompliance compliance) {
-            SocketAddress peer = getEndPoint().getRemoteSocketAddress();
             return new RequestHeaderParser(
                     Objects.requireNonNull(handler),
                     getHttpConfiguration().getRequestHeaderSize(),
                     compliance,
-                    peer instanceof InetSocketAddress tcp ? tcp.getAddress() : "",
                     bytes -> memory.charge(this, bytes));
-        }
-
-        @Override
-        public void onClose(Throwable cause) {
-            super.onClose(cause);
-            ((RequestHeaderParser) getParser()).onConnectionClosed();
         }
 
         @Override

@@ -137,8 +137,8 @@ public final class HttpListeners implements AutoCloseable {
 
     private HTTP2ServerConnectionFactory http2() {
         HttpConfiguration configuration = http();
-        // Use a lower header size limit than for HTTP/1.1. Large HTTP/1.1 headers count toward the
-        // client's memory quota, but the HTTP/2 parser does not enforce that quota.
+        // Use a lower header size limit than for HTTP/1.1. Large HTTP/1.1 headers are charged to
+        // their connection while they arrive, which the HTTP/2 parser does not allow.
         configuration.setRequestHeaderSize(
                 Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEADER_BYTES));
         configuration.addCustomizer(new HostHeaderCustomizer());

@@ -8,7 +8,6 @@ import registry.api.ErrorTexts;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.Freshness;
-import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 
 /**
@@ -31,8 +30,7 @@ record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress) {
     }
 
     void addTo(RouteTable.Builder table) {
-        table.with(RequiredPermission.NONE)
-                .add("GET", "/v1/agent/ready", _ -> check(), RouteFlag.PROBE);
+        table.with(RequiredPermission.NONE).add("GET", "/v1/agent/ready", _ -> check());
     }
 
     ApiResponse check() {

@@ -25,7 +25,7 @@ import registry.api.ApiException;
 import registry.api.ErrorTexts;
 import registry.api.json.Json;
 import registry.api.json.Strings;
-import registry.common.limit.MemoryPool;
+import registry.common.limit.MemoryBudget;
 import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
@@ -65,7 +65,7 @@ public final class AclCache {
     private static final int TOKEN_BYTES = 8 << 10;
 
     private static final long MAX_TOKENS =
-            Math.min(2048, MemoryPool.ACL_TOKENS.size() / TOKEN_BYTES);
+            Math.min(2048, MemoryBudget.AUXILIARY.bytes() / TOKEN_BYTES);
 
     private static final long RESOLVE_TIMEOUT_SECONDS = 30;
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
@@ -222,15 +222,18 @@ public final class AclCache {
 
     /**
      * Evicts the least recently used tokens while the cache is full. Secrets that the servers have
-     * not confirmed are evicted first, because any client can fill the cache with invalid secrets.
+     * not confirmed are evicted first once they take a quarter of it, because any client can fill
+     * the cache with invalid secrets. Below that, new tokens must not evict each other while they
+     * are being resolved.
      */
     private synchronized void evictIfFull() {
         while (tokens.size() >= MAX_TOKENS) {
-            tokens.values().stream()
-                    .min(
-                            Comparator.comparing(CachedToken::isConfirmed)
-                                    .thenComparingLong(token -> token.lastUsedNanos))
-                    .ifPresent(CachedToken::evict);
+            List<CachedToken> unconfirmed =
+                    tokens.values().stream().filter(token -> !token.isConfirmed()).toList();
+            (unconfirmed.size() > MAX_TOKENS / 4 ? unconfirmed : tokens.values())
+                    .stream()
+                            .min(Comparator.comparingLong(token -> token.lastUsedNanos))
+                            .ifPresent(CachedToken::evict);
         }
     }
 

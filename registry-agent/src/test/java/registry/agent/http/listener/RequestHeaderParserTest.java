@@ -11,7 +11,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
-import registry.common.limit.MemoryPool;
 
 class RequestHeaderParserTest {
     private static final byte[] REQUEST =
@@ -32,30 +31,12 @@ class RequestHeaderParserTest {
      */
     @Test
     void doesNotCacheHeaderFields() throws Exception {
-        var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, "", _ -> {});
+        var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, _ -> {});
         for (int i = 0; i < 3; i++) {
             parser.parseNext(ByteBuffer.wrap(REQUEST));
             parser.parseNext(ByteBuffer.allocate(0));
             assertThat(parser.getFieldCache().size()).isZero();
             parser.reset();
-        }
-    }
-
-    /** An eviction or a disconnect can close the connection while its headers are being parsed. */
-    @Test
-    void reservesNoMemoryAfterConnectionIsClosed() {
-        var client = new Object();
-        var parser =
-                new RequestHeaderParser(handler, 4 << 20, HttpCompliance.RFC9110, client, _ -> {});
-        String headers = "GET / HTTP/1.1\r\nHost: a\r\nb: " + "x".repeat(100_000);
-        parser.parseNext(ByteBuffer.wrap(headers.getBytes(StandardCharsets.US_ASCII)));
-
-        parser.onConnectionClosed();
-        parser.parseNext(ByteBuffer.allocate(0));
-
-        MemoryPool pool = MemoryPool.HTTP_HEADERS;
-        try (var wholeShare = pool.tryReserve(client, pool.clientShare())) {
-            assertThat(wholeShare).isNotNull();
         }
     }
 
@@ -70,9 +51,8 @@ class RequestHeaderParserTest {
                     return () -> {
                         var parser =
                                 new RequestHeaderParser(
-                                        handler, 4 << 20, HttpCompliance.RFC9110, "", _ -> {});
+                                        handler, 4 << 20, HttpCompliance.RFC9110, _ -> {});
                         parser.parseNext(bytes.rewind());
-                        parser.onConnectionClosed();
                     };
                 });
     }

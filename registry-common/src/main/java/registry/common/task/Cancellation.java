@@ -1,4 +1,4 @@
-package registry.agent.http;
+package registry.common.task;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import org.jspecify.annotations.Nullable;
@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
  * A handle that interrupts a request's thread when the client disconnects or the agent shuts down.
  * Thread-safe.
  */
-final class RequestCancellation {
+public final class Cancellation {
 
     @GuardedBy("this")
     private boolean canceled;
@@ -19,24 +19,25 @@ final class RequestCancellation {
      * Makes the current thread the target of cancellation. Interrupts it immediately if the request
      * is already canceled.
      */
-    synchronized void begin() {
+    public synchronized void begin() {
         thread = Thread.currentThread();
         if (canceled) {
             thread.interrupt();
         }
     }
 
+    public synchronized boolean isCanceled() {
+        return canceled;
+    }
+
     /** Ends the cancelable section and clears the current thread's interrupt status. */
-    synchronized void end() {
+    public synchronized void end() {
         thread = null;
         Thread.interrupted();
     }
 
-    /**
-     * Cancels the request, because the client has closed or half-closed the connection or the agent
-     * is shutting down.
-     */
-    synchronized void cancel() {
+    /** Cancels the request. Does not block. */
+    public synchronized void cancel() {
         canceled = true;
         if (thread != null) {
             thread.interrupt();
