@@ -98,7 +98,13 @@ class BackgroundWorkTest {
 
     /** The classes that use a {@link Clock} but also wait or measure time on their own threads. */
     private static final Set<String> SYSTEM_TIME_USERS =
-            Set.of("Loop", "SystemClock", "GossipEventLoop", "RetryingServerClient", "Series");
+            Set.of(
+                    "Loop",
+                    "SystemClock",
+                    "GossipEventLoop",
+                    "HealthWatch",
+                    "RetryingServerClient",
+                    "Series");
 
     @ArchTest
     static final ArchRule onlyListedClassesStartPlatformThreads =
