@@ -283,15 +283,14 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     /** Returns why some entries of {@code retry_join_wan} do not work, or empty if all work. */
     public Optional<String> warning() {
-        // The list comes last, because gossip truncates long warnings.
-        String prefix =
-                "a restart needs a working address for each datacenter, so update those of replaced servers: no response from ";
+        String format =
+                "no response from %s; if a server was replaced, update its address before this agent restarts";
         SortedSet<String> failed = unresponsive;
         return rejectionReason()
                 .or(() ->
                         failed.isEmpty()
                                 ? Optional.empty()
-                                : Optional.of(prefix + String.join(", ", failed)));
+                                : Optional.of(format.formatted(String.join(", ", failed))));
     }
 
     /** Sets the listener for changes of the unresponsive addresses. It must not block. */

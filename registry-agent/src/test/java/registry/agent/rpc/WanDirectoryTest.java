@@ -262,7 +262,7 @@ class WanDirectoryTest {
         assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
         await().until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
         await().until(() ->
-                datacenters.warning().orElse("").endsWith("from " + configured.leader()));
+                datacenters.warning().orElse("").contains("from " + configured.leader() + ";"));
 
         new Site("dc2", configured.at.getPort(), Datacenters.NONE);
         await().until(() -> datacenters.warning().isEmpty());
