@@ -134,12 +134,15 @@ final class RemoteDatacenterClient extends RpcClient {
                         datacenter);
             }
         }
-        if (idle && anyResponsive && pendingCalls() == 0) {
-            // Probing in turn at this interval could miss the replacement of the voters.
-            servers().forEach(this::probe);
-            return IDLE_PROBE_INTERVAL_MILLIS;
-        }
-        return delayMillis;
+        return idle && anyResponsive && pendingCalls() == 0
+                ? IDLE_PROBE_INTERVAL_MILLIS
+                : delayMillis;
+    }
+
+    @Override
+    boolean probesAll(boolean idle) {
+        // Probing one server per idle interval could miss the replacement of the voters.
+        return (idle && pendingCalls() == 0) || super.probesAll(idle);
     }
 
     private boolean updateResponsiveness() {

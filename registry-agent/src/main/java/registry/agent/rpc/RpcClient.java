@@ -216,6 +216,11 @@ public class RpcClient extends RetryingServerClient {
         requestHealthCheck();
     }
 
+    /** Returns whether the next round probes every server. */
+    boolean probesAll(boolean idle) {
+        return !idle && pendingCalls() > 0 || leader().isEmpty();
+    }
+
     @Override
     protected long checkServers(boolean idle) {
         ClusterBinding selected = binding;
@@ -223,7 +228,7 @@ public class RpcClient extends RetryingServerClient {
             selected.setVoters(reportedByServers(RemoteServer.Status::peers));
         }
         refreshServers();
-        boolean probeAll = !idle && pendingCalls() > 0 || leader().isEmpty();
+        boolean probeAll = probesAll(idle);
         int next = probeCounter++ % Math.max(1, candidates.size());
         for (Candidate server : candidates.values()) {
             boolean isNext = next-- == 0 || (!idle && server.address.equals(current));
@@ -287,7 +292,7 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /** Requests the status of a server, with exponential backoff while it does not respond. */
-    final void probe(Candidate server) {
+    private void probe(Candidate server) {
         if (System.nanoTime() - server.lastFailedProbeNanos
                 < TimeUnit.MILLISECONDS.toNanos(server.backoffMillis)) {
             return;

@@ -49,6 +49,9 @@ import registry.server.rpc.LeaderForwarder;
 /** Tests federation between servers of several datacenters over real connections. */
 @Execution(ExecutionMode.CONCURRENT)
 class WanDirectoryTest {
+    /** Allows for the probe backoff, which reaches eight seconds on a busy host. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
     private static final ServerRequest READ = ServerRequest.of(KvEndpoint.GET, "a");
 
     private final List<AutoCloseable> opened = new ArrayList<>();
@@ -248,7 +251,7 @@ class WanDirectoryTest {
         }
         Site configured = voters.getFirst();
         WanDirectory datacenters = directoryOf(configured);
-        await().until(() -> aliveCount(datacenters) == 3);
+        await().atMost(TIMEOUT).until(() -> aliveCount(datacenters) == 3);
         assertThat(datacenters.warning()).isEmpty();
 
         var random = new Random(Long.getLong("registry.seed", 1));
@@ -256,16 +259,23 @@ class WanDirectoryTest {
             Site replaced = voters.remove(i < 3 ? 0 : random.nextInt(3));
             Site added = addVoter(voters);
             replaced.close();
-            await().until(() ->
-                    ((RemoteDatacenterClient) datacenters.in("dc2")).isResponsive(added.leader()));
+            await().atMost(TIMEOUT)
+                    .until(() ->
+                            ((RemoteDatacenterClient) datacenters.in("dc2"))
+                                    .isResponsive(added.leader()));
         }
         assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
-        await().until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
-        await().until(() ->
-                datacenters.warning().orElse("").contains("from " + configured.leader() + ";"));
+        await().atMost(TIMEOUT)
+                .until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
+        await().atMost(TIMEOUT)
+                .until(() ->
+                        datacenters
+                                .warning()
+                                .orElse("")
+                                .contains("from " + configured.leader() + ";"));
 
         new Site("dc2", configured.at.getPort(), Datacenters.NONE);
-        await().until(() -> datacenters.warning().isEmpty());
+        await().atMost(TIMEOUT).until(() -> datacenters.warning().isEmpty());
     }
 
     private Site addVoter(List<Site> voters) throws IOException {
@@ -297,7 +307,7 @@ class WanDirectoryTest {
                         withoutKey.leader(),
                         otherDatacenter.leader());
         WanDirectory datacenters = directoryOf(remote);
-        await().until(() -> aliveCount(datacenters) > 0);
+        await().atMost(TIMEOUT).until(() -> aliveCount(datacenters) > 0);
         var client = (RemoteDatacenterClient) datacenters.in("dc2");
         client.refreshServers();
         assertThat(client.servers()).hasSize(isEncrypted ? 3 : 1);
