@@ -58,8 +58,9 @@ final class WriteBehindBuffer {
         Batch batch = next == null ? new Batch() : next;
         batch.rows.putAll(rows);
         if (writing == null) {
-            writing = batch;
+            // If no thread can be started, the next call must try again.
             DiskIo.EXECUTOR.execute(() -> drain(batch));
+            writing = batch;
         } else {
             next = batch;
         }

@@ -30,7 +30,10 @@ public final class Loop implements Executor, AutoCloseable {
     /** The result of a step that has nothing to do until the loop is woken. */
     public static final Duration UNTIL_WOKEN = ChronoUnit.FOREVER.getDuration();
 
-    /** The delay after a failed step. A wake-up ends it early. */
+    /**
+     * The delay after a step has failed or its thread could not be started. A wake-up ends it
+     * early.
+     */
     public static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /** How long {@link #close} waits for an interrupted step, which a hung disk can block. */
@@ -101,9 +104,14 @@ public final class Loop implements Executor, AutoCloseable {
     public synchronized void wake() {
         woken = true;
         if (state == State.IDLE && !closed) {
-            state = State.RUNNING;
             cancelTimer();
-            clock.start(name, this::run);
+            try {
+                clock.start(name, this::run);
+                state = State.RUNNING;
+            } catch (OutOfMemoryError noThread) {
+                timer = clock.after(RETRY_DELAY, this::wake);
+                logFailure(noThread);
+            }
         }
     }
 
@@ -201,7 +209,7 @@ public final class Loop implements Executor, AutoCloseable {
         }
     }
 
-    private void logFailure(Exception e) {
+    private void logFailure(Throwable e) {
         String failure = e instanceof ApiException api ? api.text() : e.toString();
         if (closed || failure.equals(lastFailure)) {
             return;

@@ -8,6 +8,8 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,6 +51,37 @@ final class LoopTest {
         clock.advance(Duration.ofSeconds(15));
 
         assertThat(stepSeconds).containsExactly(0L, 10L, 13L, 23L);
+    }
+
+    @Test
+    void retriesWhenThreadCannotBeStarted() {
+        var failures = new AtomicInteger();
+        InvocationHandler limited =
+                (_, method, arguments) -> {
+                    if (method.getName().equals("start") && failures.getAndDecrement() > 0) {
+                        throw new OutOfMemoryError("unable to create native thread");
+                    }
+                    return method.invoke(clock, arguments);
+                };
+        var limitedClock =
+                (Clock)
+                        Proxy.newProxyInstance(
+                                getClass().getClassLoader(), new Class<?>[] {Clock.class}, limited);
+        var steps = new AtomicInteger();
+        new Loop(
+                        "test",
+                        limitedClock,
+                        _ -> {
+                            steps.incrementAndGet();
+                            return Duration.ofSeconds(10);
+                        })
+                .start();
+        failures.set(3);
+
+        clock.advance(Duration.ofSeconds(25));
+
+        assertThat(steps).hasValue(3);
+        assertThat(log.list).hasSize(1);
     }
 
     @Test

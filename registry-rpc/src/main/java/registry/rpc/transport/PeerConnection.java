@@ -285,8 +285,12 @@ public final class PeerConnection {
 
     void start() {
         protocol.handler().opened(this);
-        protocol.threads().newThread(this::writeLoop).start();
-        protocol.threads().newThread(this::readLoop).start();
+        try {
+            protocol.threads().newThread(this::writeLoop).start();
+            protocol.threads().newThread(this::readLoop).start();
+        } catch (OutOfMemoryError noThread) {
+            close(new IOException("failed to start a thread for the connection", noThread));
+        }
     }
 
     /** Returns the gossip key that authenticated this connection, or null if none was used. */

@@ -342,18 +342,16 @@ final class RaftConnections implements AutoCloseable {
         Runnable completion = () -> completeCallback(callback, reply, error);
         try {
             executor.execute(completion);
-        } catch (RejectedExecutionException full) {
+        } catch (RejectedExecutionException | OutOfMemoryError noThread) {
             runOnWorkers(completion);
         }
     }
 
-    /**
-     * Runs a task on a worker thread, or on the calling thread if the workers have been shut down.
-     */
+    /** Runs a task on a worker thread, or on the calling thread if no worker can be started. */
     private void runOnWorkers(Runnable completion) {
         try {
             workers.execute(completion);
-        } catch (RejectedExecutionException closed) {
+        } catch (RejectedExecutionException | OutOfMemoryError noThread) {
             completion.run();
         }
     }

@@ -46,7 +46,11 @@ final class SnapshotDownloader extends SnapshotCopier {
 
     @Override
     public void start() {
-        thread.start();
+        try {
+            thread.start();
+        } catch (OutOfMemoryError noThread) {
+            setError(RaftError.EINTERNAL, "failed to download snapshot: %s", noThread);
+        }
     }
 
     private void download() {
