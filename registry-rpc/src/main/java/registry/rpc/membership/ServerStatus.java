@@ -2,6 +2,7 @@ package registry.rpc.membership;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -16,6 +17,8 @@ import registry.rpc.membership.ClusterNotes.Server;
  *
  * @param clusterId the cluster that the server's data belongs to; empty in {@link Phase#EMPTY}
  * @param expect the server's {@code bootstrap_expect} setting, or 0 if it is not set
+ * @param vote the server's bootstrap vote. A server that has bootstrapped alone discards it before
+ *     it adds another server.
  * @param provisional whether the server has bootstrapped alone, and has since accepted neither a
  *     client's write nor another server
  * @param removed the Raft IDs of the live servers that an operator has removed through this server
@@ -69,7 +72,7 @@ public record ServerStatus(
      *
      * @param leader the Raft ID of the leader, or an empty string. A server reports itself only
      *     while it is in contact with a quorum.
-     * @param voters the Raft IDs of the voters
+     * @param voters the sorted Raft IDs of the voters
      * @param unreachable the Raft IDs of the voters to which the server has no connection
      */
     public record Raft(
@@ -104,6 +107,10 @@ public record ServerStatus(
         return raft.leader().equals(raftId());
     }
 
+    public boolean isVoter() {
+        return raft.voters().contains(raftId());
+    }
+
     public boolean isMemberOf(String cluster) {
         return clusterId.equals(cluster) && phase.isMember();
     }
@@ -116,6 +123,87 @@ public record ServerStatus(
     /** Returns whether the server serves its cluster, or will do so without an operator. */
     public boolean isServing() {
         return phase == Phase.STARTING || phase == Phase.ACTIVE;
+    }
+
+    /**
+     * Returns the servers that have this server's cluster ID but another history, because a disk
+     * was rolled back. Returns none while this server has no leader.
+     *
+     * <p>Such a server has other voters and does not follow this server's leader. So does a server
+     * that has missed its removal, but that server cannot have a quorum that agrees with it.
+     * Without such a quorum, only a sole voter assumes another history, if the other log is longer
+     * than any that it can have replicated.
+     */
+    public List<ServerStatus> otherHistory(List<ServerStatus> statuses) {
+        List<ServerStatus> others =
+                statuses.stream()
+                        .filter(other -> hasLeader() && other.isMemberOf(clusterId))
+                        // The status of a fellow voter can lag behind a configuration change.
+                        .filter(other ->
+                                !raft.voters().contains(other.raftId()) || other.isSoleVoter())
+                        .toList();
+        long maxSharedIndex = vote.initialVoters().size() == 1 ? 0 : raft.lastIndex();
+        return others.stream()
+                .filter(other -> !other.raft.leader().equals(raft.leader()))
+                .filter(other ->
+                        other.hasQuorumAmong(others)
+                                || isSoleVoter() && other.raft.lastIndex() > maxSharedIndex)
+                .toList();
+    }
+
+    private boolean isSoleVoter() {
+        return raft.voters().equals(List.of(raftId()));
+    }
+
+    private boolean hasQuorumAmong(List<ServerStatus> servers) {
+        long agreeing =
+                servers.stream()
+                        .filter(other ->
+                                other.isVoter() && other.raft.voters().equals(raft.voters()))
+                        .count();
+        return agreeing > raft.voters().size() / 2;
+    }
+
+    /**
+     * Returns an explanation if no server has a leader, and too many voters have returned with
+     * empty data directories to elect one.
+     *
+     * @param otherEmpty the empty servers that are not in {@code statuses}
+     */
+    public static Optional<String> lostQuorum(List<ServerStatus> statuses, Server... otherEmpty) {
+        if (statuses.stream().anyMatch(ServerStatus::hasLeader)) {
+            return Optional.empty();
+        }
+        List<Server> empty = new ArrayList<>(List.of(otherEmpty));
+        statuses.stream()
+                .filter(each -> each.raft.lastIndex() == 0)
+                .forEach(each -> empty.add(each.server));
+        return statuses.stream()
+                .flatMap(each -> each.describeLostQuorum(empty).stream())
+                .findFirst();
+    }
+
+    private Optional<String> describeLostQuorum(List<Server> empty) {
+        int voters = raft.voters().size();
+        long wiped =
+                raft.voters().stream()
+                        .flatMap(id -> notes.server(id).stream())
+                        .filter(voter ->
+                                empty.stream().anyMatch(each -> isReinstalled(voter, each)))
+                        .count();
+        if (wiped == 0 || voters - wiped > voters / 2) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                ("%d of %d voters have returned without their data, so the rest cannot form a quorum. "
+                                + "The servers wait because an election could lose acknowledged writes. "
+                                + "Follow \"Recover from lost quorum\" in docs/guides/outage-recovery.md")
+                        .formatted(wiped, voters));
+    }
+
+    private static boolean isReinstalled(Server voter, Server empty) {
+        return !empty.raftId().equals(voter.raftId())
+                && empty.name().equalsIgnoreCase(voter.name());
     }
 
     /**

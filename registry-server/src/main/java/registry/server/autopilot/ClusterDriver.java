@@ -241,6 +241,10 @@ final class ClusterDriver implements AutoCloseable {
                 }
                 case Action.ChangeMembers change -> {
                     confirmCluster();
+                    if (storage.initialVoters().size() == 1) {
+                        // Only a disk image from before this change still has the vote.
+                        storage.bind(storage.clusterId(), List.of());
+                    }
                     voters.startChanges(Objects.requireNonNull(raft), change.changes());
                     hasPermit = false;
                     return false;

@@ -65,8 +65,11 @@ final class ClusterRules {
                     ("server %s does not vote because its cluster %s was replaced by a recovery "
                                     + "with peers.json, which created cluster %s. Its data is "
                                     + "unchanged. To join the recovered cluster, stop this server, "
-                                    + "move %s to another location and start it again. To keep the "
-                                    + "old cluster running instead, run \"rm %s/%s\" on this server")
+                                    + "move %s to another location and start it again. To return to "
+                                    + "the old cluster instead: (1) save a snapshot of the recovered cluster, "
+                                    + "(2) stop all of its servers and move their data directories aside, "
+                                    + "(3) only then run \"rm %s/%s\" on this server, and "
+                                    + "(4) start the stopped servers again")
                             .formatted(
                                     name,
                                     view.clusterId(),
@@ -251,10 +254,13 @@ final class ClusterRules {
         return view.responses().stream()
                         .anyMatch(other -> other.isMemberOf(clusterId) && other.hasLeader())
                 ? ifSupported(view, clusterId, action)
-                : new Action.Wait(
-                        "waiting for a leader of cluster %s to respond on the RPC port"
-                                .formatted(clusterId),
-                        false);
+                : ServerStatus.lostQuorum(view.responses(), view.self())
+                        .map(reason -> new Action.Wait(reason, true))
+                        .orElse(
+                                new Action.Wait(
+                                        "waiting for a leader of cluster %s to respond on the RPC port"
+                                                .formatted(clusterId),
+                                        false));
     }
 
     /**

@@ -102,8 +102,9 @@ final class LeaderRules {
     /** Returns the Raft peers and joining servers whose node gossip lists. */
     private static List<Candidate> candidates(
             ClusterView view, RaftState raft, Leadership leadership) {
-        Set<String> removed = new HashSet<>(view.local().removed());
-        view.peers().forEach(peer -> removed.addAll(peer.removed()));
+        Set<String> excluded = new HashSet<>(view.local().removed());
+        view.peers().forEach(peer -> excluded.addAll(peer.removed()));
+        view.status().otherHistory(view.responses()).forEach(peer -> excluded.add(peer.raftId()));
         int required = view.local().resources().requiredFeatureLevel();
         List<Candidate> candidates = new ArrayList<>();
         for (Server server : view.notes().servers()) {
@@ -120,14 +121,22 @@ final class LeaderRules {
                     leadership
                             .featureLevels()
                             .getOrDefault(raftId, isLearner ? required : FeatureLevels.BASE);
-            // The status of a leader that has removed itself lists the removal once it is current.
-            boolean isCurrent = view.peer(raftId).filter(peer -> !peer.isLeader()).isPresent();
-            boolean mayJoin = isLearner || isCurrent && !removed.contains(raftId);
+            boolean isAvailable = view.peer(raftId).filter(peer -> !hasOwnLeader(peer)).isPresent();
+            boolean mayJoin = isLearner || isAvailable && !excluded.contains(raftId);
             if (raft.status().voters().contains(raftId) || mayJoin && level >= required) {
                 candidates.add(new Candidate(raftId, server.name(), member.get().state()));
             }
         }
         return candidates;
+    }
+
+    /**
+     * Returns whether a server outside this leader's configuration is or follows a leader. Either
+     * it has another history, or its status is outdated and may lack a removal. A learner's leader
+     * is ignored, because a learner has no election timer and never forgets it.
+     */
+    private static boolean hasOwnLeader(ServerStatus peer) {
+        return peer.isLeader() || peer.isVoter() && peer.hasLeader();
     }
 
     /** Returns whether another installation now runs under the node ID of a silent server. */

@@ -6,6 +6,8 @@ import com.alipay.sofa.jraft.closure.ReadIndexClosure;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.google.protobuf.Message;
@@ -153,7 +155,7 @@ public final class JraftNode implements AutoCloseable {
         storage.hardState().onElection(listener::electionStarted);
         connections.filterRequests(request ->
                 request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest
-                        ? mayVote.getAsBoolean()
+                        ? mayVote.getAsBoolean() && !leadsAlone()
                         : haltOnConflict(request, onFatalError));
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
@@ -189,11 +191,34 @@ public final class JraftNode implements AutoCloseable {
     private boolean haltOnConflict(Message request, BiConsumer<String, Throwable> onFatalError) {
         // Read the term last, so that it is at least the term in which the entry was committed.
         AppliedEntry applied = fsm.lastApplied();
-        Optional<String> conflict = applied.conflictWith(request, storage.hardState().getTerm());
+        Optional<String> conflict =
+                leadsAlone() && isFromCurrentRival(request)
+                        ? Optional.of(
+                                "this server is the only voter, but its cluster has another leader")
+                        : applied.conflictWith(request, storage.hardState().getTerm());
         conflict.ifPresent(text ->
                 onFatalError.accept(
                         "Raft logs have diverged", new IOException(storage.markDiverged(text))));
         return conflict.isEmpty();
+    }
+
+    /**
+     * Returns whether this server leads as the only voter. Any candidate or later leader then has
+     * another history, even if the terms of the two logs agree.
+     */
+    private boolean leadsAlone() {
+        return fsm.isSoleVoter() && node.isLeader(false) && node.knownConfiguration().size() == 1;
+    }
+
+    private boolean isFromCurrentRival(Message request) {
+        long term = storage.hardState().getTerm();
+        return switch (request) {
+            case AppendEntriesRequest append ->
+                    append.getTerm() >= term && !append.getServerId().equals(self.toString());
+            case InstallSnapshotRequest install ->
+                    install.getTerm() >= term && !install.getServerId().equals(self.toString());
+            default -> false;
+        };
     }
 
     /**

@@ -307,10 +307,10 @@ public final class RaftStorage {
 
     private String divergedMessage(String conflict) {
         return ("this server has applied writes that conflict with the leader's log: %s. A "
-                        + "server's disk was probably copied or rolled back. This server's data is "
-                        + "unchanged. To rejoin the cluster, move %s to another location. To read "
-                        + "this server's writes, delete %s and recover the server with peers.json "
-                        + "in a separate network")
+                        + "server's disk was probably copied or rolled back, so the cluster has two "
+                        + "histories. Keep %s, which may hold the only copy of these writes, and follow "
+                        + "\"Choose between two histories\" in docs/guides/outage-recovery.md. This "
+                        + "server does not start while %s exists")
                 .formatted(conflict, dataDir, dataDir.resolve(DIVERGED));
     }
 

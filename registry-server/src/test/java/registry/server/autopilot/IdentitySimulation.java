@@ -172,6 +172,7 @@ final class IdentitySimulation {
             running.removeIf(host -> host.process == null);
             Collections.shuffle(running, random);
             raft.tick(running.stream().filter(host -> host.isServer).toList());
+            running.removeIf(host -> host.process == null);
             observeClaims(running);
             hasChanged = gossip.tick(running);
             for (SimulatedHost host : running) {
@@ -218,6 +219,11 @@ final class IdentitySimulation {
                 polled.remove(host.address);
                 hasChanged |= !polled.equals(process.polled);
                 process.polled = polled;
+                check(
+                        !host.isLeader()
+                                || process.status.otherHistory(responses).isEmpty()
+                                || hosts.stream().anyMatch(each -> each.disk.isRestoredImage),
+                        "status reports a fork although no disk was rolled back");
                 check(
                         process.leader == null || view.phase() != Phase.SUSPENDED,
                         "a server with a leader is suspended");

@@ -54,7 +54,8 @@ class IdentitySimulationTest {
         long first = Long.getLong("registry.seed", 1);
         for (long seed = first; seed < first + sequences; seed++) {
             var world = new IdentitySimulation(seed, bug);
-            new SimulatedOperator(world).runSequence();
+            var operator = new SimulatedOperator(world);
+            operator.runSequence();
             world.run(60);
             running(world, host -> !host.isServer).forEach(host -> checkClient(world, host));
             running(world, host -> host.isServer).forEach(host -> checkServer(world, host));
@@ -62,6 +63,11 @@ class IdentitySimulationTest {
             if (!world.removedNanos.isEmpty()) {
                 world.run(30);
                 running(world, host -> host.isServer).forEach(host -> checkServer(world, host));
+            }
+            SimulatedHost restored = operator.restoreImage();
+            if (restored != null) {
+                world.run(30);
+                checkFork(world, restored);
             }
         }
     }
@@ -215,5 +221,29 @@ class IdentitySimulationTest {
                         || voters.size() <= 3
                         || world.responsive(host, voters).size() == voters.size(),
                 "a dead voter is not removed");
+    }
+
+    /** Checks that the majority has a leader, and that both sides report a fork while both run. */
+    private static void checkFork(IdentitySimulation world, SimulatedHost restored) {
+        List<SimulatedHost> leaders =
+                running(
+                        world,
+                        host ->
+                                host.isLeader()
+                                        && host.disk.clusterId.equals(restored.disk.clusterId));
+        world.check(
+                leaders.stream().anyMatch(host -> host != restored), "the majority has no leader");
+        for (SimulatedHost leader : leaders) {
+            long inContact =
+                    pool(world, leader).stream()
+                            .filter(each ->
+                                    each.isLeader() && each.isMemberOf(leader.disk.clusterId))
+                            .count();
+            world.check(reportsFork(leader) || inContact < 2, "status does not report a fork");
+        }
+    }
+
+    private static boolean reportsFork(SimulatedHost host) {
+        return !host.status().otherHistory(host.process.view.responses()).isEmpty();
     }
 }

@@ -28,6 +28,9 @@ final class SimulatedHost {
 
     @Nullable Process process;
 
+    /** The disk as it was before this server, alone since its bootstrap, added another one. */
+    @Nullable Disk image;
+
     /** Whether the join addresses have changed, and the agent's cluster is at none of them. */
     boolean isRepointed;
 
@@ -95,6 +98,7 @@ final class SimulatedHost {
         List<String> initialVoters = List.of();
         boolean provisional;
         boolean hasPeersFile;
+        boolean isRestoredImage;
         boolean hasSuspensionFile;
         ClusterNotes notes = ClusterNotes.NONE;
         long term;

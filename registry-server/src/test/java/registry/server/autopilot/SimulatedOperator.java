@@ -9,13 +9,14 @@ import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import registry.rpc.membership.ClusterNotes.Server;
 import registry.rpc.membership.ClusterSelector;
 import registry.server.raft.MemberChange;
 
 /**
- * An operator who installs a random cluster and then takes random actions. The operator never rolls
- * back a voter's disk or runs two hosts with one node ID, because no design survives that.
+ * An operator who installs a random cluster and then takes random actions. The operator never runs
+ * two hosts with one node ID, and only {@link #restoreImage} rolls back a voter's disk.
  */
 final class SimulatedOperator {
     private static final int MAX_HOSTS = 6;
@@ -45,6 +46,52 @@ final class SimulatedOperator {
         }
         world.hasWrites = false;
         world.steps.add("check");
+    }
+
+    /**
+     * Restores a first server from the image of its time alone, if the other voters form a quorum.
+     * Starts without a network raise its term, and writes can make its log the longer one.
+     *
+     * @return the restored server, or null if none qualifies
+     */
+    @Nullable SimulatedHost restoreImage() {
+        SimulatedHost first = hosts.stream().filter(this::canRestoreImage).findFirst().orElse(null);
+        if (first == null) {
+            return null;
+        }
+        world.log("OPERATOR restore the image of " + first.name);
+        kill(first);
+        world.hasWrites = true;
+        pause(PAUSE_SECONDS[random.nextInt(PAUSE_SECONDS.length)]);
+        first.disk = requireNonNull(first.image).copy();
+        first.disk.isRestoredImage = true;
+        first.disk.provisional = false;
+        first.side = 1;
+        for (int starts = 1 + random.nextInt(6); starts > 0; starts--) {
+            restart(first);
+            world.raft.campaign(first); // JRaft elects a sole voter while it starts.
+        }
+        for (int writes = random.nextInt(3) * 50; writes > 0; writes--) {
+            world.raft.write(first);
+        }
+        heal();
+        for (int i = random.nextInt(4); i > 0; i--) {
+            pause(random.nextInt(4));
+            with("restart", host -> host != first && host.process != null, this::restart);
+        }
+        return first;
+    }
+
+    private boolean canRestoreImage(SimulatedHost host) {
+        return host.image != null
+                && host.runsRaft()
+                && host.image.raftId.equals(host.disk.raftId)
+                && host.process.leader != null
+                && world.responsive(host, host.disk.voters()).size() - 1
+                        > host.disk.voters().size() / 2
+                // An empty server could join either history.
+                && hosts.stream()
+                        .noneMatch(other -> other.status() != null && other.disk.last == null);
     }
 
     /** Installs one, three or five servers and a client, and waits until the cluster has formed. */

@@ -6,8 +6,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.rpc.membership.ClusterNotes.Server;
 import registry.server.raft.MemberChange;
@@ -15,7 +17,8 @@ import registry.server.raft.MemberChange;
 /**
  * A model of Raft in which an election and a round of replication are atomic. Like the real
  * transport, it finds a Raft ID at the address in the sender's notes. It fails as soon as a cluster
- * commits an entry that does not extend its committed history.
+ * commits an entry that does not extend its committed history. A restored disk image has a history
+ * of its own, which must stay separate.
  */
 final class SimulatedRaft {
     /**
@@ -120,7 +123,7 @@ final class SimulatedRaft {
                 .forEach(host -> requireNonNull(host.process).leader = null);
     }
 
-    private void campaign(SimulatedHost candidate) {
+    void campaign(SimulatedHost candidate) {
         List<String> voters = candidate.disk.voters();
         SimulatedHost.Process process = requireNonNull(candidate.process);
         if (!voters.contains(candidate.disk.raftId) || !process.mayVote && voters.size() > 1) {
@@ -164,6 +167,12 @@ final class SimulatedRaft {
     }
 
     void change(SimulatedHost leader, MemberChange change) {
+        if (hasAlwaysBeenAlone(leader.disk)) {
+            leader.image = leader.disk.copy();
+        }
+        if (leader.disk.initialVoters.size() == 1) {
+            leader.disk.initialVoters = List.of();
+        }
         var voters = new TreeSet<>(leader.disk.voters());
         var learners = new TreeSet<>(leader.disk.learners());
         voters.remove(change.raftId());
@@ -175,6 +184,16 @@ final class SimulatedRaft {
         }
         leader.disk.provisional = false;
         append(leader, false, List.copyOf(voters), learners);
+    }
+
+    private static boolean hasAlwaysBeenAlone(SimulatedHost.Disk disk) {
+        return Stream.iterate(disk.last, Objects::nonNull, entry -> entry.previous)
+                .allMatch(entry ->
+                        entry.voters().equals(List.of(disk.raftId)) && entry.learners().isEmpty());
+    }
+
+    private static boolean leadsAlone(SimulatedHost host) {
+        return host.isLeader() && host.disk.voters().size() == 1;
     }
 
     private void append(
@@ -190,10 +209,10 @@ final class SimulatedRaft {
      * Copies the log to the reachable peers. Commits it if they are a quorum, or else steps down.
      */
     private void replicate(SimulatedHost leader) {
-        SimulatedHost.Process process = requireNonNull(leader.process);
         if (!leader.isLeader()) {
             return;
         }
+        SimulatedHost.Process process = requireNonNull(leader.process);
         Entry last = requireNonNull(leader.disk.last);
         List<String> peers = new ArrayList<>(last.voters());
         peers.addAll(last.learners());
@@ -208,6 +227,16 @@ final class SimulatedRaft {
                 process.leader = null;
                 return;
             }
+            if (peer != leader && leadsAlone(peer)) {
+                // Mirrors JraftNode.haltOnConflict.
+                world.check(peer.disk.isRestoredImage, "a server with the cluster's history stops");
+                world.log(peer.name + " has diverged");
+                peer.process = null;
+                continue;
+            }
+            world.check(
+                    peer.disk.isRestoredImage == leader.disk.isRestoredImage,
+                    "a leader replicates to a server with another history");
             peer.disk.term = leader.disk.term;
             peer.disk.last = last;
             requireNonNull(peer.process).leader = leader;
@@ -215,7 +244,8 @@ final class SimulatedRaft {
             acknowledged += last.voters().contains(raftId) ? 1 : 0;
         }
         if (acknowledged > last.voters().size() / 2) {
-            Entry before = committed.put(leader.disk.clusterId, last);
+            String history = leader.disk.clusterId + (leader.disk.isRestoredImage ? " fork" : "");
+            Entry before = committed.put(history, last);
             world.check(
                     before == null || last.extendsEntry(before),
                     "a cluster has two committed histories");

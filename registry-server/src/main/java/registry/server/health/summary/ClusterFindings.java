@@ -74,9 +74,19 @@ public final class ClusterFindings {
                                                     "Then run on each server of the cluster that you do not keep",
                                                     "registry leave"),
                                             new Advice(
-                                                    "Start such a server again with an empty data directory, or with a retry_join setting that keeps it separate",
+                                                    "Before you start such a server again, move its data directory aside or give it a retry_join setting that keeps it separate",
                                                     ""))));
         }
+        twoHistories(statuses, mayName, now).ifPresent(problems::add);
+        ServerStatus.lostQuorum(statuses)
+                .map(reason ->
+                        Problem.of(
+                                Kind.SERVER_WAITING,
+                                State.DOWN,
+                                "",
+                                "The servers are waiting for a recovery",
+                                reason))
+                .ifPresent(problems::add);
         for (ServerStatus status : statuses) {
             String name = status.server().name();
             if (!status.problem().isEmpty()
@@ -106,10 +116,38 @@ public final class ClusterFindings {
                             .withAdvice(
                                     List.of(
                                             new Advice(
-                                                    "To move an agent to this cluster, set its retry_join to this cluster's servers, make it leave, and start it again",
-                                                    "registry leave"))));
+                                                    "An agent whose servers are gone moves within a minute if this cluster is at its join addresses. To move any other agent, set its retry_join to this cluster's servers and restart it",
+                                                    ""))));
         }
         return problems;
+    }
+
+    private static Optional<Problem> twoHistories(
+            List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
+        List<ServerStatus> others =
+                statuses.isEmpty() ? List.of() : statuses.getFirst().otherHistory(statuses);
+        if (others.isEmpty()) {
+            return Optional.empty();
+        }
+        String detail =
+                "a server was probably restored from a disk image. This is %s. The other is %s."
+                        .formatted(
+                                statuses.getFirst().describeCluster(now, mayName),
+                                others.getFirst().describeCluster(now, mayName));
+        var advice =
+                new Advice(
+                        "Stop the restored server and keep its data directory. Then follow "
+                                + "\"Choose between two histories\" in docs/guides/outage-recovery.md",
+                        "");
+        return Optional.of(
+                Problem.of(
+                                Kind.FOREIGN_SERVERS,
+                                State.DOWN,
+                                "",
+                                "The cluster has two histories",
+                                detail)
+                        .withId("foreign_servers:history")
+                        .withAdvice(List.of(advice)));
     }
 
     /**
@@ -124,7 +162,9 @@ public final class ClusterFindings {
         if (statuses.isEmpty()) {
             return Optional.empty();
         }
-        String problem = statuses.getFirst().problem();
+        String ownProblem = statuses.getFirst().problem();
+        String problem =
+                ownProblem.isEmpty() ? ServerStatus.lostQuorum(statuses).orElse("") : ownProblem;
         if (clusters(statuses).size() < 2) {
             return Optional.of(problem).filter(text -> !text.isEmpty());
         }
