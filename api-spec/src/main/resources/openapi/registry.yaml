@@ -1034,7 +1034,7 @@ paths:
       tags: [agent]
       summary: Force a failed node to leave
       description: |-
-        Changes the status of a failed member to `left`.
+        Changes the status of a failed member to `left`. With ACLs, also removes the previous node of a reinstalled host, so that its new agent can register.
 
         Required ACL: `operator:write`.
       parameters:

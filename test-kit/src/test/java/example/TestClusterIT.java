@@ -287,6 +287,17 @@ class TestClusterIT {
     }
 
     @Test
+    void wipedClientRejoinsWithAcls(@TempDir Path directory) throws Exception {
+        Path config = directory.resolve("acl.hcl");
+        Files.writeString(config, "acl { enabled = true default_policy = \"deny\" }");
+        try (TestCluster secured = TestCluster.of(1, "-config=" + config)) {
+            Agent client = secured.start().agent("c1");
+            client.wipe();
+            client.registerService("web", 80);
+        }
+    }
+
+    @Test
     void worksWithoutExtensionAndWithAcls(@TempDir Path directory) throws Exception {
         Path config = directory.resolve("acl.hcl");
         Files.writeString(config, "acl { enabled = true default_policy = \"deny\" }");

@@ -294,6 +294,9 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         local.stopSync();
         cluster.membership.leave();
+        if (storage.keyring.isEnabled() && (server == null || config.acl().server().enabled())) {
+            cluster.removeProtectedNode(storage);
+        }
         if (server != null) {
             server.consensus().awaitRemoval();
         }

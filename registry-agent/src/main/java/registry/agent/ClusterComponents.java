@@ -4,11 +4,14 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.GossipMembership;
 import registry.agent.metrics.MeteredServerClient;
@@ -29,6 +32,7 @@ import registry.common.task.Clock;
 import registry.rpc.Datacenters;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
@@ -37,6 +41,7 @@ import registry.server.ServerRoutes;
 import registry.server.acl.PrimaryDatacenter;
 import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.ServerConfig;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.preparedquery.QueryFailover;
 import registry.server.raft.RaftStorage;
 import registry.server.rpc.LeaderForwarder;
@@ -46,6 +51,9 @@ import registry.server.rpc.LeaderForwarder;
  * Raft and the RPC listener.
  */
 final class ClusterComponents {
+    private static final Logger log = LoggerFactory.getLogger(ClusterComponents.class);
+    private static final Duration LEAVE_TIMEOUT = Duration.ofSeconds(4);
+
     private final AgentConfig config;
     final GossipMembership membership;
     final MemberMetadataPublisher members;
@@ -203,6 +211,28 @@ final class ClusterComponents {
     void forgetCluster() {
         if (binding != null) {
             binding.forget();
+        }
+    }
+
+    /**
+     * Removes this agent's node from the catalog if ACLs protect it from gossip. Call this after
+     * the gossip leave, or the leader registers the node again. A failure is only logged.
+     */
+    void removeProtectedNode(NodeStorage storage) {
+        var request =
+                ServerRequest.of(
+                        AgentNodeEndpoint.LEAVE,
+                        config.node().name(),
+                        Map.of("id", List.of(storage.node.id())));
+        try {
+            router.call(request.withToken(storage.tokens.nodeSecret()), LEAVE_TIMEOUT);
+        } catch (ApiException e) {
+            log.warn(
+                    "failed to confirm leave; if the node stays in the catalog, run registry force-leave: node={} error=\"{}\"",
+                    config.node().name(),
+                    e.text());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 

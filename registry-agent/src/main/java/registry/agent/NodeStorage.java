@@ -130,6 +130,7 @@ final class NodeStorage {
                         nodeId,
                         MemberTags.of(config, nodeId),
                         directory.persistentFile("serf/members.json"),
-                        keyring));
+                        keyring,
+                        config.acl().server().enabled() || tokens.isAclEnabled()));
     }
 }

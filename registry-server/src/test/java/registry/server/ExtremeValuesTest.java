@@ -52,13 +52,13 @@ import registry.rpc.WriteContext;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.authmethod.AuthMethod;
 import registry.server.authmethod.BindingRule;
-import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.dedup.RejectOp;
 import registry.server.feature.CommandType;
 import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 import registry.server.raft.StateMachine;
 import registry.server.rpc.ServerRoute;
@@ -92,7 +92,7 @@ class ExtremeValuesTest {
     private static final Map<String, Class<?>> BODIES =
             Map.ofEntries(
                     entry("PUT /v1/catalog/register", CatalogRegistration.class),
-                    entry(CatalogEndpoint.REGISTER_OWN.name(), CatalogRegistration.class),
+                    entry(AgentNodeEndpoint.REGISTER.name(), CatalogRegistration.class),
                     entry("PUT /v1/catalog/deregister", CatalogDeregistration.class),
                     entry("PUT /v1/coordinate/update", CoordinateUpdate.class),
                     entry("PUT /v1/session/create", Session.class),
@@ -310,7 +310,7 @@ class ExtremeValuesTest {
                     // Make every fourth write a catalog registration, because its large body adds
                     // the most variety to the state.
                     send(
-                            i % 4 == 0 ? CatalogEndpoint.REGISTER_OWN : json.pick(writes),
+                            i % 4 == 0 ? AgentNodeEndpoint.REGISTER : json.pick(writes),
                             neverSucceeded);
                 }
                 writeHaproxyReport();

@@ -28,10 +28,10 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.acl.Rule;
-import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.UiEndpoint;
 import registry.server.health.summary.HealthSummaryEndpoint;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.operator.StatusEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 import registry.server.state.State;
@@ -170,7 +170,7 @@ class PermissionsTest {
                 "{\"Ops\":[{\"Service\":{\"Verb\":\"get\",\"Node\":\"node1\",\"Service\":{\"ID\":\"web\",\"Service\":\"web\"}}}]}";
         all.add(reads(TxnEndpoint.READ.name(), service, "", both));
 
-        String register = CatalogEndpoint.REGISTER_OWN.name();
+        String register = AgentNodeEndpoint.REGISTER.name();
         all.add(
                 writes(
                         "PUT /v1/catalog/register",
@@ -249,6 +249,8 @@ class PermissionsTest {
                         "POST /v1/operator/raft/transfer-leader")) {
             all.add(writes(ServerRequest.of(TestRoutes.named(what), "", x), OPERATE));
         }
+        all.add(writes("Catalog.ForceLeave", "node1", "", OPERATE));
+        all.add(writes("Catalog.Leave", "node1", "", rule("node", "node1", "write")));
         all.add(writes("PUT /v1/health/dismiss/", "node:x", "", OPERATE));
         all.add(writes("PUT /v1/operator/autopilot/configuration", "", "{}", OPERATE));
         all.add(reads("Snapshot.Save", "", "", List.of(ACL)));
@@ -492,7 +494,7 @@ class PermissionsTest {
             String remove = "{\"Node\":\"hidden\",\"ServiceID\":\"i1\"}";
             for (Case testCase :
                     List.of(
-                            writes(CatalogEndpoint.REGISTER_OWN.name(), "", take),
+                            writes(AgentNodeEndpoint.REGISTER.name(), "", take),
                             writes("PUT /v1/catalog/deregister", "", remove),
                             writes("PUT /v1/session/create", "", "{\"Node\":\"hidden\"}"))) {
                 assertThatThrownBy(() ->

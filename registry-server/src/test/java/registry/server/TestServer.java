@@ -32,10 +32,10 @@ import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.membership.MembershipView;
-import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.fsm.Fsm;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.raft.LocalConsensus;
 import registry.server.rpc.TokenResolver;
 import registry.server.state.State;
@@ -223,7 +223,7 @@ public final class TestServer implements AutoCloseable {
      * node.
      */
     public boolean registerAsAgent(String json) {
-        return write(CatalogEndpoint.REGISTER_OWN.name(), json);
+        return write(AgentNodeEndpoint.REGISTER.name(), json);
     }
 
     public boolean deregister(String json) {

@@ -453,6 +453,103 @@ final class ClusterIdentityIT {
         }
     }
 
+    /** Starts without a network raise the restored server's term above the cluster's. */
+    @Tag("soak")
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void majoritySurvivesFirstServerThatIsRestoredFromAnImage(boolean wasRemoved) throws Exception {
+        try (Cluster cluster = startProduction(Cluster.of(1))) {
+            assumeTrue(cluster.hasNetwork());
+            Node first = cluster.node("s1");
+            Node image = cluster.prepareGuest("image", cluster.addHost(), Map.of());
+            first.pause();
+            image.copyDataFrom(first);
+            first.resume();
+            var config = Map.of("server", true, "retry_join", List.of(first.address()));
+            Node second = cluster.prepareGuest("s2", cluster.addHost(), config);
+            List<Node> majority =
+                    List.of(second, cluster.prepareGuest("s3", cluster.addHost(), config));
+            majority.forEach(Node::spawn);
+            eventually()
+                    .until(() -> JSON.readTree(get(first, "/v1/status/peers").body()).size() == 3);
+            assertThat(tryLock(first)).isTrue();
+            first.kill();
+            setClusterName(second, "majority");
+            if (wasRemoved) {
+                String address = "-address=" + first.address() + ":8300";
+                eventually()
+                        .until(() ->
+                                second.cli("operator", "raft", "remove-peer", address).exit() == 0);
+            }
+            first.copyDataFrom(image);
+            cluster.isolate(first);
+            for (int start = 0; start < 3; start++) {
+                first.restart();
+                first.kill();
+            }
+            first.restart();
+            setClusterName(first, "fork");
+
+            cluster.heal();
+
+            if (wasRemoved) {
+                for (Node side : List.of(first, second)) {
+                    eventually()
+                            .untilAsserted(() ->
+                                    assertThat(side.cli("status").all())
+                                            .contains(
+                                                    "two histories",
+                                                    "voters: s1 at",
+                                                    "voters: s2 at"));
+                    assertThat(side.cli("status").exit()).isEqualTo(STATUS_CRITICAL);
+                }
+                assertAllUse(List.of(first), "fork");
+            } else {
+                eventually().until(() -> !first.agent().isAlive());
+                assertThat(first.agent().log()).contains("two histories", "only copy");
+            }
+            eventually().untilAsserted(() -> assertAllUse(majority, "majority"));
+            assertThat(tryLock(second)).isFalse();
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void restoreIntoNewClusterKeepsOnlyTheSessionsOfClientsThatFollow() throws Exception {
+        try (Cluster cluster = startProduction(Cluster.of(1))) {
+            Node lost = cluster.node("s1");
+            Node rebuilt = prepareServer(cluster, "rebuilt", cluster.addHost(), Map.of());
+            Node configured =
+                    startClient(cluster, "configured", cluster.addHost(), Map.of(), lost, rebuilt);
+            Node joined = startClient(cluster, "joined", cluster.addHost(), Map.of(), lost);
+            Node stranded = startClient(cluster, "stranded", cluster.addHost(), Map.of(), lost);
+            eventually().until(() -> webInstances(lost).size() == 3);
+            for (Node client : List.of(configured, joined, stranded)) {
+                String session =
+                        JSON.readTree(put(client, "/v1/session/create", "").body())
+                                .get("ID")
+                                .asText();
+                put(client, "/v1/kv/" + client.name() + "?acquire=" + session, "");
+            }
+            String snapshot = lost.agent().directory().resolve("backup.snap").toString();
+            run(lost, "snapshot", "save", snapshot);
+            lost.kill();
+            rebuilt.restart();
+
+            run(rebuilt, "snapshot", "restore", snapshot);
+            awaitCluster(configured, "production", "");
+            join(joined, rebuilt);
+
+            eventually().until(() -> !get(rebuilt, "/v1/kv/stranded").text().contains("Session"));
+            assertThat(get(rebuilt, "/v1/health/service/web?passing").text())
+                    .contains("configured", "joined")
+                    .doesNotContain("stranded");
+            for (Node client : List.of(configured, joined)) {
+                assertThat(get(client, "/v1/kv/" + client.name()).text()).contains("Session");
+            }
+        }
+    }
+
     private static Cluster startProduction(Cluster.Builder plan) {
         Cluster cluster = plan.start();
         try {
@@ -552,7 +649,10 @@ final class ClusterIdentityIT {
         eventually()
                 .untilAsserted(() -> {
                     assertThat(server.cli("status").all())
-                            .contains("replaced by a recovery with peers.json");
+                            .containsSubsequence(
+                                    "replaced by a recovery with peers.json",
+                                    "stop all of its servers",
+                                    "raft/suspended");
                     assertThat(clusterOf(server)).isNotEqualTo("production");
                 });
         assertThat(server.agent().dataDir().resolve("db")).isNotEmptyDirectory();

@@ -146,7 +146,9 @@ public final class GossipMembership implements Membership {
         keyrings = new KeyringManager(config.keyring(), config.nodeName());
         joinTargets = new JoinTargets(initialRecord.datacenter(), table);
         int retryMax = options.retryJoin().isEmpty() ? 0 : options.retryMax();
-        var joinPolicy = new JoinPolicy(options.retryInterval(), retryMax);
+        boolean isEstablished =
+                config.hasAcls() && (seeds.hasRememberedMembers() || !seeds.hasOthers());
+        var joinPolicy = new JoinPolicy(options.retryInterval(), retryMax, isEstablished);
         membership =
                 new MembershipProtocol(
                         initialRecord, table, joinPolicy, new Random(), GossipEventLoop.now());
@@ -431,7 +433,12 @@ public final class GossipMembership implements Membership {
     private ProbeResult respondToProbe(IdentityProbe.Identity expected) {
         String tokenDigest = localRecord().peer().metadata().getOrDefault(NODE_TOKEN, "");
         if (!expected.matches(identityInThisCluster(config.nodeId(), tokenDigest))) {
-            return ProbeResult.NOT_FOUND;
+            var inAnyCluster =
+                    new IdentityProbe.Identity(
+                            config.nodeId(), initialRecord.datacenter(), "", tokenDigest);
+            return !config.server() && expected.matches(inAnyCluster)
+                    ? ProbeResult.OTHER_CLUSTER
+                    : ProbeResult.NOT_FOUND;
         }
         return localRecord().state() == State.ALIVE ? ProbeResult.RUNNING : ProbeResult.AGENT_DOWN;
     }

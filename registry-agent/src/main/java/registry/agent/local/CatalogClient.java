@@ -26,6 +26,7 @@ import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
+import registry.server.leader.AgentNodeEndpoint;
 
 /**
  * The requests of anti-entropy. No method blocks, and canceling a future aborts its request.
@@ -141,7 +142,7 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
         var registration =
                 CatalogRegistration.on(write.node(), write.service(), checks, !write.updatesNode());
         return TokenContext.as(
-                write.token(), () -> servers.write(CatalogEndpoint.REGISTER_OWN, registration));
+                write.token(), () -> servers.write(AgentNodeEndpoint.REGISTER, registration));
     }
 
     private ApiResponse deregister(CatalogWrite.Deregister write) {

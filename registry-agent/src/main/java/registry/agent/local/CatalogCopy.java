@@ -42,7 +42,12 @@ final class CatalogCopy {
 
     /** Replaces the entries with the result of a read. Unconfirmed entries stay unconfirmed. */
     void reset(CatalogClient.Entries read) {
-        node = read.node() == null ? null : read.node().withIndexes(0, 0);
+        // A failed node may belong to an earlier installation that differs only in its node token.
+        boolean hasFailed =
+                read.checks().stream()
+                        .filter(check -> check.checkId().equals(HealthCheck.SERF_HEALTH))
+                        .anyMatch(check -> check.status().equals(HealthCheck.CRITICAL));
+        node = read.node() == null || hasFailed ? null : read.node().withIndexes(0, 0);
         services.clear();
         checks.clear();
         checkIdsByGroup.clear();

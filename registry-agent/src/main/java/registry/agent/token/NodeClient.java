@@ -12,6 +12,8 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.ResolvedToken;
 import registry.rpc.acl.Resource;
 import registry.server.acl.AclEndpoint;
+import registry.server.acl.StateTokenResolver;
+import registry.server.leader.AgentNodeEndpoint;
 
 /**
  * A server client for the requests that the agent sends on behalf of its own node. A request that
@@ -26,8 +28,16 @@ public record NodeClient(ServerClient serverClient, AgentTokens tokens, String n
         implements ServerClient.Forwarding {
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
+        ServerRequest identified =
+                request.route() == AgentNodeEndpoint.REGISTER
+                        ? request.derive(
+                                        request.route(),
+                                        StateTokenResolver.digest(tokens.nodeSecret()),
+                                        request.params())
+                                .withBody(request.body())
+                        : request;
         return serverClient.call(
-                request.token().isEmpty() ? request.withToken(secretFor(request)) : request);
+                request.token().isEmpty() ? identified.withToken(secretFor(request)) : identified);
     }
 
     /** Returns null, because selecting the token may block. */

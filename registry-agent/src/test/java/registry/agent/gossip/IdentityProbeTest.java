@@ -20,6 +20,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.config.TestConfigs;
 import registry.agent.gossip.encryption.IdentityProbe;
 import registry.agent.gossip.encryption.IdentityProbe.Identity;
 import registry.rpc.encryption.Keyring;
@@ -73,6 +74,15 @@ class IdentityProbeTest {
                                     probe(port, N1, keyring(!encrypted))))
                     .containsOnly(ProbeResult.NOT_FOUND);
             assertThat(n1.members()).hasSize(1);
+        }
+    }
+
+    @Test
+    void clientAgentReportsThatItBelongsToAnotherCluster() throws IOException {
+        int port = freePort();
+        try (var n1 = start(TestConfigs.with(TestNode.config(node("n1", port)), "server", false))) {
+            n1.publish(new TreeMap<>(Map.of(MembershipView.CLUSTER_ID, "theirs")));
+            awaitResult(port, Keyring.off(), ProbeResult.OTHER_CLUSTER);
         }
     }
 

@@ -93,7 +93,7 @@ public record TestNode(
         options = TestConfigs.with(options, "reconnectTimeout", node.reconnectTimeout);
         var tags = new TreeMap<>(Map.of("role", "consul", "dc", datacenter));
         GossipConfig config =
-                GossipConfig.of(DEFAULTS, node.id, tags, node.memberFile, node.keyring);
+                GossipConfig.of(DEFAULTS, node.id, tags, node.memberFile, node.keyring, false);
         config = TestConfigs.with(config, "nodeName", node.name);
         config = TestConfigs.with(config, "bindAddress", bindAddress);
         config = TestConfigs.with(config, "port", node.port);

@@ -18,6 +18,7 @@ import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
+import registry.server.leader.AgentNodeEndpoint;
 
 /** A {@link ServerClient} backed by an in-memory catalog, with injectable failures. */
 public final class FakeServers implements ServerClient {
@@ -236,7 +237,7 @@ public final class FakeServers implements ServerClient {
     /** Registers a service directly in the catalog, as another client would. */
     public void registerExternally(String node, NodeService service, HealthCheck... checks) {
         write(
-                CatalogEndpoint.REGISTER_OWN,
+                AgentNodeEndpoint.REGISTER,
                 new CatalogRegistration(
                         "dc1",
                         "",

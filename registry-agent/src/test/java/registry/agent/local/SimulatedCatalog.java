@@ -29,6 +29,7 @@ import registry.server.catalog.CatalogPermissions;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.state.State;
 import registry.server.state.Tx;
 
@@ -129,7 +130,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
                     new CatalogOp.Deregister(
                             Json.read(request.body(), CatalogDeregistration.class)));
         }
-        if (request.route() == CatalogEndpoint.REGISTER_OWN) {
+        if (request.route() == AgentNodeEndpoint.REGISTER) {
             var registration = Json.read(request.body(), CatalogRegistration.class);
             authorize(request.token(), registration);
             return write(new CatalogOp.Register(registration));

@@ -154,9 +154,16 @@ final class TestAgent {
         process.start(command);
     }
 
-    /** Deletes the data directory of the stopped agent. */
+    /**
+     * Deletes the data of the stopped agent, except for its node token. With ACLs, that token lets
+     * the new installation replace its node without an operator.
+     */
     void deleteData() throws IOException {
-        DurableFiles.deleteTree(directory.resolve("data"));
+        try (var files = Files.list(directory.resolve("data"))) {
+            for (Path file : files.filter(each -> !each.endsWith("acl-node-secret")).toList()) {
+                DurableFiles.deleteTree(file);
+            }
+        }
     }
 
     int group() {

@@ -102,6 +102,9 @@ public interface MembershipView {
         /** The node's agent is running and has not joined a different cluster. */
         RUNNING,
 
+        /** The node's client agent is running, but belongs to a different cluster. */
+        OTHER_CLUSTER,
+
         /** The host is up, but its agent is stopped, starting or leaving. */
         AGENT_DOWN,
 

@@ -1,12 +1,7 @@
 package registry.server.acl;
 
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import registry.api.Node;
-import registry.api.json.Strings;
-import registry.common.util.BoundedCache;
 import registry.rpc.membership.MembershipView;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.Proposer;
@@ -21,18 +16,12 @@ import registry.server.state.StateStore;
  * belongs to a new installation, and has only the permissions of the anonymous token.
  */
 public final class NodeTokenBinder {
-    private static final Logger log = LoggerFactory.getLogger(NodeTokenBinder.class);
+
     private static final Duration INTERVAL = Duration.ofSeconds(60);
 
     private final StateStore store;
     private final Proposer proposer;
     private final MembershipView members;
-
-    /**
-     * The tokens for which a warning has been logged because their node is bound to a different
-     * token. The cache is bounded, because a member can announce any number of digests.
-     */
-    private final BoundedCache<NodeToken, Boolean> logged = new BoundedCache<>(1 << 20);
 
     public NodeTokenBinder(StateStore store, Proposer proposer, MembershipView members) {
         this.store = store;
@@ -47,8 +36,9 @@ public final class NodeTokenBinder {
             // The digest is null if the agent has just started and has not announced it yet.
             if (digest != null
                     && member.state() == MembershipView.State.ALIVE
-                    && matchesCatalogNode(state, member)) {
-                bind(AclTables.boundTo(state, member.name()), new NodeToken(member.name(), digest));
+                    && matchesCatalogNode(state, member)
+                    && AclTables.boundTo(state, member.name()) == null) {
+                proposer.propose(new AclOp.BindNode(new NodeToken(member.name(), digest)));
             }
         }
         return INTERVAL;
@@ -64,20 +54,5 @@ public final class NodeTokenBinder {
                 && CatalogTable.hasSerfHealth(state, node.node())
                 && !node.id().isEmpty()
                 && node.id().equals(Keys.fold(member.id()));
-    }
-
-    private void bind(@Nullable String bound, NodeToken announced) {
-        if (bound == null) {
-            proposer.propose(new AclOp.BindNode(announced));
-        } else if (!bound.equals(announced.digest()) && logged.get(announced) == null) {
-            logged.put(
-                    announced,
-                    true,
-                    Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
-            log.warn(
-                    "agent has a new data directory, and cannot take over its node until the "
-                            + "previous agent has failed: node={}",
-                    announced.node());
-        }
     }
 }

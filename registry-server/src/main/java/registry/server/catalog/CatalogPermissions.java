@@ -33,7 +33,7 @@ public final class CatalogPermissions {
      * permission is required for both the old and the new service name. A proxy also requires it
      * for its destination services.
      */
-    static void register(State state, Authorizer caller, CatalogRegistration registration) {
+    public static void register(State state, Authorizer caller, CatalogRegistration registration) {
         Node node = CatalogTable.node(state, registration.node());
         // A registration with no service and no checks always requires node:write. Otherwise, any
         // caller could re-register an unchanged node without any permission.

@@ -27,7 +27,7 @@ public record RegistrationValidator(
     private static final Set<String> ANY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
     private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
 
-    CatalogRegistration complete(CatalogRegistration r) {
+    public CatalogRegistration complete(CatalogRegistration r) {
         if (r.address().isEmpty() && !r.skipNodeUpdate() && !r.node().isEmpty()) {
             throw ApiException.rejected("Must provide address if SkipNodeUpdate is not set");
         }

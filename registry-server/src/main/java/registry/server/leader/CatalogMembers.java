@@ -36,13 +36,14 @@ import registry.server.state.StateView;
  *   <li>An external node, which is registered without an agent, is not affected when a member with
  *       the same name fails or leaves. If ACLs are enabled, a live member with that name also
  *       cannot take over the node.
- *   <li>A member cannot change the address of a {@linkplain #isProtected protected} node. The
- *       member is reported as failed until the agent has registered the new address with its token.
- *       This does not apply to a new installation, which replaces the node instead.
+ *   <li>Gossip cannot move, replace or remove a {@linkplain #isProtected protected} node. A member
+ *       that would do so is reported as failed until {@link AgentNodeEndpoint} has changed the
+ *       node.
  * </ol>
  *
- * <p>Rules 1 and 4 report a member as left or failed only after {@link #CONFIRMATION_DELAY}. The
- * delay gives the real member time to refute a forged record. Only leader tasks call {@link #all}.
+ * <p>Rules 1 and 4 report a live member as left or failed only after {@link #CONFIRMATION_DELAY},
+ * so that the real member can refute a forged record. Under rule 1, a client agent has {@link
+ * NodeProber#OTHER_CLUSTER_TIMEOUT} instead. Only leader tasks call {@link #all}.
  */
 public final class CatalogMembers implements MembershipView {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
@@ -98,6 +99,7 @@ public final class CatalogMembers implements MembershipView {
         for (Peer member : members) {
             Node node = CatalogTable.node(catalog, member.name());
             boolean isAlive = member.state() == State.ALIVE;
+            State departed = isProtected(catalog, member.name()) ? State.FAILED : State.LEFT;
             if (isAlive && acl.enabled() && claimsExternalNode(catalog, node, member)) {
                 warn(
                         member,
@@ -106,19 +108,31 @@ public final class CatalogMembers implements MembershipView {
                                 + "a token with node:write permission for that node");
             } else if (!isAlive) {
                 if (!isExternal(catalog, node, member)) {
-                    view.add(member);
+                    view.add(member.state() == State.LEFT ? withState(member, departed) : member);
+                }
+            } else if (node != null && contradictsProtectedNode(catalog, node, member)) {
+                Peer reported = after(CONFIRMATION_DELAY, member, State.FAILED, conflicts);
+                view.add(reported);
+                if (reported.state() == State.FAILED) {
+                    warn(
+                            member,
+                            isNewInstallation(catalog, node, member)
+                                    ? AgentNodeEndpoint.readmissionAdvice(node.node())
+                                    : "the catalog already has a node with this name at a different address, and "
+                                            + "the agent has not registered the new address. If two hosts use the same "
+                                            + "name, give each a unique node_name");
                 }
             } else if (cluster.isForeign(member)) {
                 if (node != null && !isExternal(catalog, node, member)) {
-                    view.add(afterConfirmation(member, State.LEFT, conflicts));
+                    Duration delay =
+                            member.server() || isNewInstallation(catalog, node, member)
+                                    ? CONFIRMATION_DELAY
+                                    : NodeProber.OTHER_CLUSTER_TIMEOUT;
+                    view.add(after(delay, member, departed, conflicts));
                 }
             } else if (seesOtherCluster && member.clusterId().isEmpty()) {
                 view.add(withState(member, State.STARTING));
-            } else if (node != null
-                    && !node.address().equals(member.address())
-                    && isProtected(catalog, node)
-                    && !isNewInstallation(catalog, node, member)) {
-                view.add(afterConfirmation(member, State.FAILED, conflicts));
+
             } else {
                 view.add(member);
             }
@@ -131,10 +145,20 @@ public final class CatalogMembers implements MembershipView {
      * Returns whether ACLs protect a node from forged gossip. This requires that the node is bound
      * to a token with which its agent can update the node itself.
      */
-    boolean isProtected(StateView catalog, Node node) {
-        return acl.enabled()
-                && acl.trustsMembers()
-                && AclTables.boundTo(catalog, node.node()) != null;
+    boolean isProtected(StateView catalog, String node) {
+        return isProtected(acl, catalog, node);
+    }
+
+    static boolean isProtected(AclConfig acl, StateView catalog, String node) {
+        return acl.enabled() && acl.trustsMembers() && AclTables.boundTo(catalog, node) != null;
+    }
+
+    /** Returns whether registering a member would move or replace a protected node. */
+    boolean contradictsProtectedNode(StateView catalog, Node node, Peer member) {
+        return isProtected(catalog, node.node())
+                && (!node.address().equals(member.address())
+                        || member.id().isEmpty()
+                        || isNewInstallation(catalog, node, member));
     }
 
     /**
@@ -163,19 +187,20 @@ public final class CatalogMembers implements MembershipView {
      * Consul has no owner yet.
      */
     static boolean isNewInstallation(StateView catalog, Node node, Peer member) {
+        return isNewInstallation(
+                catalog, node, member.id(), member.metadata().getOrDefault(NODE_TOKEN, ""));
+    }
+
+    static boolean isNewInstallation(StateView catalog, Node node, String id, String tokenDigest) {
         String bound = AclTables.boundTo(catalog, node.node());
         return hasAgent(catalog, node)
                 && catalog.index(IndexKeys.awaited(node.node())) == 0
-                && (hasOtherId(node, member)
-                        || bound != null
-                                && !bound.equals(
-                                        member.metadata().getOrDefault(NODE_TOKEN, bound)));
+                && (hasOtherId(node, id)
+                        || bound != null && !tokenDigest.isEmpty() && !bound.equals(tokenDigest));
     }
 
-    static boolean hasOtherId(Node node, Peer member) {
-        return !node.id().isEmpty()
-                && !member.id().isEmpty()
-                && !node.id().equals(Keys.fold(member.id()));
+    static boolean hasOtherId(Node node, String id) {
+        return !node.id().isEmpty() && !id.isEmpty() && !node.id().equals(Keys.fold(id));
     }
 
     private static boolean hasAgent(StateView catalog, Node node) {
@@ -186,24 +211,14 @@ public final class CatalogMembers implements MembershipView {
     /**
      * Records that a member conflicts with the catalog, and returns a copy of the member with the
      * state that the reconciler should see. The copy has the state {@code confirmed} once the
-     * conflict has lasted for {@code CONFIRMATION_DELAY}. Until then it has the state {@code
-     * STARTING}, which the reconciler ignores.
+     * conflict has lasted for {@code delay}. Until then it has the state {@code STARTING}, which
+     * the reconciler ignores.
      */
-    private Peer afterConfirmation(Peer member, State confirmed, Map<String, Long> conflicts) {
+    private Peer after(Duration delay, Peer member, State confirmed, Map<String, Long> conflicts) {
         long now = clock.nanos();
         long since = conflictSince.getOrDefault(member.name(), now);
         conflicts.put(member.name(), since);
-        if (now - since < CONFIRMATION_DELAY.toNanos()) {
-            return withState(member, State.STARTING);
-        }
-        if (confirmed == State.FAILED) {
-            warn(
-                    member,
-                    "the catalog already has a node with this name at a different address, and "
-                            + "the agent has not registered the new address. If two hosts use the same "
-                            + "name, give each a unique node_name");
-        }
-        return withState(member, confirmed);
+        return withState(member, now - since < delay.toNanos() ? State.STARTING : confirmed);
     }
 
     private void warn(Peer member, String reason) {

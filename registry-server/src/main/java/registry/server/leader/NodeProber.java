@@ -27,6 +27,11 @@ final class NodeProber {
     private static final Duration NOT_FOUND_TIMEOUT = Duration.ofSeconds(6);
     private static final Duration AGENT_DOWN_TIMEOUT = Duration.ofSeconds(10);
 
+    /**
+     * The time in which a client agent must follow a snapshot that was restored into this cluster.
+     */
+    static final Duration OTHER_CLUSTER_TIMEOUT = Duration.ofMinutes(1);
+
     private static final int MAX_CONCURRENT_PROBES = 512;
 
     private final Function<Node, ProbeResult> sendProbe;
@@ -48,6 +53,9 @@ final class NodeProber {
 
         long firstFailure;
         long lastFailure;
+
+        /** Whether any probe since {@code firstFailure} has found the agent in another cluster. */
+        boolean wasInOtherCluster;
 
         boolean isFailing() {
             return lastResult != null && lastResult != ProbeResult.RUNNING;
@@ -78,6 +86,9 @@ final class NodeProber {
                 target.lastResult == ProbeResult.AGENT_DOWN
                         ? AGENT_DOWN_TIMEOUT
                         : NOT_FOUND_TIMEOUT;
+        if (target.wasInOtherCluster) {
+            timeout = OTHER_CLUSTER_TIMEOUT;
+        }
         return target.isFailing() && target.lastFailure - target.firstFailure >= timeout.toNanos();
     }
 
@@ -107,9 +118,11 @@ final class NodeProber {
         if (target.running != null && target.running.isDone()) {
             if (!target.isFailing()) {
                 target.firstFailure = target.lastStart;
+                target.wasInOtherCluster = false;
             }
             target.lastFailure = target.lastStart;
             target.lastResult = target.running.join();
+            target.wasInOtherCluster |= target.lastResult == ProbeResult.OTHER_CLUSTER;
             target.running = null;
         }
         long now = clock.nanos();

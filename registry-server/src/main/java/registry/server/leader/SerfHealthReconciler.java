@@ -39,24 +39,24 @@ import registry.server.state.StateStore;
  * a critical serfHealth check. A member that has left is deregistered. Every run compares all
  * members and proposes only the differences.
  *
- * <p>In four cases gossip cannot be relied on, and the leader probes the node directly:
+ * <p>In three cases gossip cannot be relied on, and the leader probes the node directly:
  *
  * <ul>
  *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked
  *       critical once its probes have failed for about as long as gossip takes to detect a failure.
  *   <li>Gossip reported the member as failed or left at the start of the term. This server may have
  *       been partitioned and hold an outdated record, so a probe must confirm the record.
- *   <li>Gossip has dropped the member or reports it as left, but the node is {@linkplain
- *       CatalogMembers#isProtected protected}. Gossip can be forged, so a probe must fail before
- *       the node is deregistered.
- *   <li>A new installation has the name of a node, which it may replace only if that has failed.
+ *   <li>A new installation has the name of an unprotected node, which it may replace only if that
+ *       has failed.
  * </ul>
  *
  * <p>A node's tagged addresses and metadata come from its agent's own registration and are
  * preserved.
  *
  * <p>A failed member is reaped after {@code reconnect_timeout}. This class removes its node, and
- * {@code registry.agent.gossip.member.MemberTable} removes its gossip record.
+ * {@code registry.agent.gossip.member.MemberTable} removes its gossip record. That removal can be
+ * forged, so the leader measures the timeout of a {@linkplain CatalogMembers#isProtected protected}
+ * node itself.
  */
 public final class SerfHealthReconciler {
     private static final Logger log = LoggerFactory.getLogger(SerfHealthReconciler.class);
@@ -105,7 +105,7 @@ public final class SerfHealthReconciler {
 
     /**
      * The names of the members that were last seen in the failed state. After gossip drops one of
-     * these members, its node is deregistered as soon as {@link #mayDeregister} allows it.
+     * these members, its node is deregistered unless it is protected.
      */
     private final Set<String> failed = new HashSet<>();
 
@@ -168,14 +168,18 @@ public final class SerfHealthReconciler {
         Set<String> known = new HashSet<>();
         registrations.clear();
         for (MembershipView.Peer member : all) {
-            known.add(Keys.fold(member.name()));
+            if (member.state() != MembershipView.State.FAILED || !isProtected(member.name())) {
+                known.add(Keys.fold(member.name()));
+            }
             runLoggingRejection(member.name(), () -> reconcile(member));
         }
         registerAll();
         failed.removeAll(known);
-        failed.removeIf(this::deregisterForgotten);
+        failed.removeIf(this::isProtected);
+        failed.forEach(name -> runLoggingRejection(name, () -> deregister(name, "forgotten")));
+        failed.clear();
         for (MembershipView.Peer member : all) {
-            if (member.state() == MembershipView.State.FAILED) {
+            if (member.state() == MembershipView.State.FAILED && !isProtected(member.name())) {
                 failed.add(Keys.fold(member.name()));
             }
         }
@@ -228,7 +232,7 @@ public final class SerfHealthReconciler {
                 if (node != null
                         && !Keys.fold(node.node()).equals(self)
                         && isConfirmedGone(node)
-                        && mayDeregister(node)) {
+                        && !isProtected(node.node())) {
                     deregister(member.name(), "left");
                 }
             }
@@ -236,27 +240,8 @@ public final class SerfHealthReconciler {
         }
     }
 
-    /**
-     * Deregisters the node of a failed member that gossip has dropped. Returns false if
-     * deregistering the node is not allowed yet, in which case the next run tries again.
-     */
-    private boolean deregisterForgotten(String name) {
-        Node node = CatalogTable.node(store.current(), name);
-        if (node != null && !mayDeregister(node)) {
-            return false;
-        }
-        runLoggingRejection(name, () -> deregister(name, "forgotten"));
-        return true;
-    }
-
-    /**
-     * Returns whether a node may be deregistered after gossip has dropped its member or reported it
-     * as left. A protected node may be deregistered only if the last probe of its address failed.
-     * Without this rule, an attacker could forge gossip to remove the node and then claim its name
-     * with another token.
-     */
-    private boolean mayDeregister(Node node) {
-        return !members.isProtected(store.current(), node) || prober.isFailing(node);
+    private boolean isProtected(String node) {
+        return members.isProtected(store.current(), node);
     }
 
     private boolean isConfirmedGone(Node node) {
@@ -266,6 +251,9 @@ public final class SerfHealthReconciler {
     private void reconcileAlive(MembershipView.Peer member) {
         State state = store.current();
         Node node = CatalogTable.node(state, member.name());
+        if (node != null && members.contradictsProtectedNode(state, node, member)) {
+            return; // The node has changed since the members were listed.
+        }
         if (node != null && CatalogMembers.isNewInstallation(state, node, member)) {
             if (!hasFailed(state, node, member)) {
                 return;
@@ -311,7 +299,7 @@ public final class SerfHealthReconciler {
      */
     private void retire(State state, Node node, MembershipView.Peer member) {
         log.info("member was reinstalled, replacing its previous node: name={}", member.name());
-        if (!CatalogMembers.hasOtherId(node, member)) {
+        if (!CatalogMembers.hasOtherId(node, member.id())) {
             catalog.remove(new CatalogDeregistration("", node.node(), "", ""));
         } else if (!HealthCheck.CRITICAL.equals(serfHealth(state, node.node()))) {
             catalog.addMember(asCritical(node));
@@ -334,15 +322,14 @@ public final class SerfHealthReconciler {
     /**
      * Returns whether the agent of a node is gone, although gossip lists another installation under
      * its name. A node that is still passing gets the usual time to respond, unless the new
-     * installation occupies its address. If ACLs protect the node, gossip is not trusted: a probe
-     * must always fail, and the announced address is ignored.
+     * installation occupies its address.
      */
     private boolean hasFailed(State state, Node node, MembershipView.Peer member) {
-        boolean trustsGossip = !members.isProtected(state, node);
+
         if (HealthCheck.CRITICAL.equals(serfHealth(state, node.node()))) {
-            return trustsGossip || prober.isFailing(node);
+            return true;
         }
-        return trustsGossip && node.address().equals(member.address())
+        return node.address().equals(member.address())
                 ? prober.isFailing(node)
                 : prober.hasTimedOut(node);
     }
@@ -375,7 +362,7 @@ public final class SerfHealthReconciler {
         if (sameId == null || Keys.fold(sameId.node()).equals(Keys.fold(member.name()))) {
             return;
         }
-        if (members.isProtected(state, sameId)) {
+        if (members.isProtected(state, sameId.node())) {
             throw ApiException.rejected(
                     "node ID %s already belongs to node %s, which is bound to an agent's token. "
                             + "If the node was renamed and its agent does not register the new "
@@ -409,10 +396,10 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Reconciles the nodes that have a serfHealth check but are unknown to gossip. Such a node is
-     * probed, marked critical if its probes keep failing, and deregistered after {@code
-     * reconnect_timeout}. An imported node that is still waiting for its agent is not probed, and
-     * is deregistered after {@code IMPORTED_NODE_TIMEOUT}.
+     * Reconciles the nodes that have a serfHealth check but are unknown to gossip, and the
+     * protected nodes that have failed. Such a node is probed, marked critical if its probes keep
+     * failing, and deregistered after {@code reconnect_timeout}. An imported node that is still
+     * waiting for its agent is not probed, and is deregistered after {@code IMPORTED_NODE_TIMEOUT}.
      */
     private void reconcileUnknown(Set<String> known, long now) {
         State state = store.current();

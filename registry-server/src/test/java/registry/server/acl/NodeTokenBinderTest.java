@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -17,6 +18,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.api.json.Json;
+import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.DefaultPolicy;
@@ -24,6 +27,7 @@ import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.leader.CatalogMembers;
 
 /**
@@ -38,6 +42,7 @@ class NodeTokenBinderTest {
 
     @TempDir Path dataDir;
     @AutoClose private TestServer test;
+    private int rounds;
 
     @BeforeEach
     void bindFirstToken() {
@@ -186,46 +191,119 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void gossipDoesNotReleaseTheNameOfAgentThatStillResponds() {
-        test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
-        member("web", WEB, MembershipView.State.LEFT, Map.of());
-        awaitReconciliation();
-        assertThat(AclTables.boundTo(test.state(), "web"))
-                .isEqualTo(StateTokenResolver.digest("first"));
+    void noGossipRemovesOrReplacesProtectedNode() {
+        assertThat(writes("first", "web")).isTrue();
+        test.consensus.setClusterId("ours");
+        var node = CatalogTable.node(test.state(), "web");
+        var random = new Random(Long.getLong("registry.seed", 1));
+        for (int step = 0; step < 200; step++) {
+            test.members.respondToProbes("web", pick(random, MembershipView.ProbeResult.values()));
+            if (random.nextInt(5) == 0) {
+                test.members.forget("web"); // A forged prune.
+            } else {
+                test.members.put(
+                        pick(random, "web", "web", "evil"),
+                        pick(random, "10.0.0.1", "10.6.6.6"),
+                        0,
+                        random.nextBoolean()
+                                ? MembershipView.State.ALIVE
+                                : pick(random, MembershipView.State.values()),
+                        pick(random, WEB, ANOTHER, ""),
+                        Map.of(
+                                MembershipView.NODE_TOKEN,
+                                StateTokenResolver.digest(pick(random, "first", "forged")),
+                                MembershipView.CLUSTER_ID,
+                                pick(random, "", "ours", "theirs")));
+            }
+            for (int round = 0; round < 3; round++) {
+                advance(Duration.ofSeconds(40));
+            }
 
-        test.members.respondToProbes("web", MembershipView.ProbeResult.AGENT_DOWN);
-        await().until(() -> {
-            test.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
-            return AclTables.boundTo(test.state(), "web") == null;
-        });
+            assertThat(CatalogTable.node(test.state(), "web")).as("step %d", step).isEqualTo(node);
+            assertThat(AclTables.boundTo(test.state(), "web"))
+                    .isEqualTo(StateTokenResolver.digest("first"));
+            assertThat(CatalogTable.check(test.state(), "web", "disk")).isNotNull();
+        }
+    }
+
+    @SafeVarargs
+    private static <T> T pick(Random random, T... values) {
+        return values[random.nextInt(values.length)];
+    }
+
+    /** Advances the clock, and waits until the leader has reconciled all members. */
+    private void advance(Duration time) {
+        test.nanos.addAndGet(time.toNanos());
+        String address = "10.1.0." + ++rounds % 200;
+        test.members.put("zz-clock", address, 0, MembershipView.State.ALIVE);
+        await().pollInterval(Duration.ofMillis(1))
+                .ignoreExceptions()
+                .until(() -> CatalogTable.node(test.state(), "zz-clock").address().equals(address));
+    }
+
+    @Test
+    void protectedNodeThatSeemsToLeaveIsCriticalUntilReconnectTimeout() {
+        member("web", WEB, MembershipView.State.LEFT, Map.of());
+        await().until(() -> serfHealth("web").equals(HealthCheck.CRITICAL));
+        advance(TestServer.RECONNECT_TIMEOUT.dividedBy(2));
+        test.members.forget("web");
+        advance(Duration.ZERO);
+        assertThat(serfHealth("web")).isEqualTo(HealthCheck.CRITICAL);
+
+        advance(TestServer.RECONNECT_TIMEOUT.dividedBy(2));
+
+        await().until(() -> CatalogTable.node(test.state(), "web") == null);
     }
 
     @ParameterizedTest
-    @CsvSource({WEB + ", 10.0.0.1", ANOTHER + ", 10.0.0.1", ANOTHER + ", 10.0.0.2"})
-    void newInstallationReplacesNodeOnlyAfterItsAgentHasFailed(String id, String address) {
+    @CsvSource({WEB + ", true", WEB + ", false", ANOTHER + ", true", ANOTHER + ", false"})
+    void newInstallationNeedsNodeWriteOrAnOperator(String id, boolean hasToken) {
         assertThat(writes("first", "web")).isTrue();
-        test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
-        test.members.put(
-                "web",
-                address,
-                0,
-                MembershipView.State.ALIVE,
-                id,
-                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("second")));
+        announce("web", id, "second");
         await().until(() -> {
-            test.nanos.addAndGet(Duration.ofSeconds(10).toNanos());
-            return test.members.probes("web") > 2;
+            advance(CatalogMembers.CONFIRMATION_DELAY);
+            return serfHealth("web").equals(HealthCheck.CRITICAL);
         });
-        assertDenied("second", "web");
+        var register =
+                ServerRequest.of(AgentNodeEndpoint.REGISTER, StateTokenResolver.digest("second"))
+                        .withBody(
+                                Json.write(Map.of("Node", "web", "ID", id, "Address", "10.0.0.1")));
+        assertThatThrownBy(() -> send("second", register))
+                .hasMessageEndingWith("registry force-leave web");
+        assertThatThrownBy(() -> send("second", leave(WEB)))
+                .hasMessageContaining("Permission denied");
 
-        test.members.respondToProbes("web", MembershipView.ProbeResult.NOT_FOUND);
-        await().until(() -> {
-            test.nanos.addAndGet(Duration.ofSeconds(10).toNanos());
-            return StateTokenResolver.digest("second")
-                    .equals(AclTables.boundTo(test.state(), "web"));
-        });
+        send("root", hasToken ? register : ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, "web"));
+
+        awaitBound("web", "second");
+        await().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
         assertThat(CatalogTable.check(test.state(), "web", "disk")).isNull();
-        assertThat(CatalogTable.node(test.state(), "web").address()).isEqualTo(address);
+    }
+
+    @Test
+    void onlyItsOwnLeaveRemovesHealthyNode() {
+        assertThat(writes("first", "web")).isTrue();
+        send("root", ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, "web"));
+        member(
+                "web",
+                WEB,
+                MembershipView.State.LEAVING,
+                Map.of(MembershipView.NODE_TOKEN, StateTokenResolver.digest("first")));
+
+        send("root", leave(ANOTHER));
+        assertThat(CatalogTable.check(test.state(), "web", "disk")).isNotNull();
+
+        send("first", leave(WEB));
+
+        assertThat(AclTables.boundTo(test.state(), "web")).isNull();
+    }
+
+    private static ServerRequest leave(String id) {
+        return ServerRequest.of(AgentNodeEndpoint.LEAVE, "web", Map.of("id", List.of(id)));
+    }
+
+    private void send(String secret, ServerRequest request) {
+        TestServer.write(test.server, request.withToken(secret));
     }
 
     @Test

@@ -219,9 +219,13 @@ final class IdentitySimulation {
                 polled.remove(host.address);
                 hasChanged |= !polled.equals(process.polled);
                 process.polled = polled;
+                // A status that is outdated by two voter changes can look like a fork until it is
+                // polled again.
+                boolean seesFork =
+                        host.isLeader() && !process.status.otherHistory(responses).isEmpty();
+                process.forkRounds = seesFork ? process.forkRounds + 1 : 0;
                 check(
-                        !host.isLeader()
-                                || process.status.otherHistory(responses).isEmpty()
+                        process.forkRounds < 2
                                 || hosts.stream().anyMatch(each -> each.disk.isRestoredImage),
                         "status reports a fork although no disk was rolled back");
                 check(

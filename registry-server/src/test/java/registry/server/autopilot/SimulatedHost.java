@@ -165,6 +165,7 @@ final class SimulatedHost {
         boolean runsRaft;
         boolean mayVote;
         long electedNanos;
+        int forkRounds;
         @Nullable SimulatedHost leader;
         @Nullable ClusterView view;
         @Nullable ServerStatus status;

@@ -4,12 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.health.summary.HealthSummaryEndpoint;
@@ -57,16 +60,21 @@ class CatalogMembersTest {
                                 "registry leave"));
     }
 
-    @Test
-    void memberThatMovesToAnotherClusterIsDeregisteredAfterTheDelay() {
-        member("web", 0, "ours");
-        await().untilAsserted(() -> assertThat(nodes()).contains("web"));
+    @ParameterizedTest
+    @CsvSource({"0, 60", "8300, 3"})
+    void memberOfAnotherClusterIsDeregisteredAfterTheDelay(int rpcPort, int delaySeconds) {
+        member("app", rpcPort, "ours");
+        await().untilAsserted(() -> assertThat(nodes()).contains("app"));
+        member("app", rpcPort, "theirs");
+        member("marker1", 0, "ours");
+        await().untilAsserted(() -> assertThat(nodes()).contains("marker1"));
 
-        member("web", 0, "theirs");
-        member("marker", 0, "ours");
-        await().untilAsserted(() -> assertThat(nodes()).contains("web", "marker"));
+        test.nanos.addAndGet(Duration.ofSeconds(delaySeconds - 1).toNanos());
+        member("marker2", 0, "ours");
+        await().untilAsserted(() -> assertThat(nodes()).contains("marker2"));
+        assertThat(nodes()).contains("app");
 
-        test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
-        await().untilAsserted(() -> assertThat(nodes()).doesNotContain("web"));
+        test.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
+        await().untilAsserted(() -> assertThat(nodes()).doesNotContain("app"));
     }
 }

@@ -127,7 +127,7 @@ class SerfHealthReconcilerTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"NOT_FOUND, 6", "AGENT_DOWN, 10"})
+    @CsvSource({"NOT_FOUND, 6", "AGENT_DOWN, 10", "OTHER_CLUSTER, 60"})
     void unknownNodeTurnsCriticalWhenProbesTimeOutAndIsRemovedLater(
             ProbeResult result, int timeout) {
         restartWithoutMember(result);

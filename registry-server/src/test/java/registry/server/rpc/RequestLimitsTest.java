@@ -44,13 +44,13 @@ import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Transport;
 import registry.server.ServerRoutes;
 import registry.server.TestServer;
-import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
@@ -123,7 +123,7 @@ class RequestLimitsTest {
 
     private static ServerRequest service(String fields, Object... values) {
         return write(
-                CatalogEndpoint.REGISTER_OWN.name(),
+                AgentNodeEndpoint.REGISTER.name(),
                 "{'Node':'n','Address':'a','Service':{'Service':'s'," + fields + "}}",
                 values);
     }
@@ -355,7 +355,7 @@ class RequestLimitsTest {
         for (int i = 0; i < times.size(); i++) {
             send(
                     write(
-                            CatalogEndpoint.REGISTER_OWN.name(),
+                            AgentNodeEndpoint.REGISTER.name(),
                             "{'Node':'n','Address':'a','Checks':[{'Name':'c%d','Output':'x','Since':'%s'}]}",
                             i,
                             times.get(i)));

@@ -22,10 +22,10 @@ import registry.server.ServerRoutes;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
 import registry.server.acl.AclRequestParser;
-import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
+import registry.server.leader.AgentNodeEndpoint;
 import registry.server.txn.TxnEndpoint;
 
 /**
@@ -59,7 +59,7 @@ public final class RpcFuzzer {
         TEST.consensus.applier().snapshot().writeTo(snapshot);
         initialState = snapshot.toByteArray();
 
-        addWrite(CatalogEndpoint.REGISTER_OWN.name(), REGISTRATION);
+        addWrite(AgentNodeEndpoint.REGISTER.name(), REGISTRATION);
         addWrite("PUT /v1/catalog/register", REGISTRATION);
         addWrite(TxnEndpoint.APPLY.name(), TXN);
         addWrite("PUT /v1/kv/", "value");

@@ -114,7 +114,7 @@ public class MembershipProtocol {
      */
     private final Set<UUID> notifiedSinceTick = new HashSet<>();
 
-    /** The neighbors that have not yet acknowledged that this node is leaving. */
+    /** The members that have not yet acknowledged that this node is leaving. */
     private final Set<UUID> pendingLeaveAcks = new HashSet<>();
 
     /**
@@ -336,8 +336,8 @@ public class MembershipProtocol {
     }
 
     /**
-     * Announces that this node is leaving, and then pings each neighbor over TCP. TCP preserves
-     * order, so a response shows that the announcement has arrived.
+     * Announces that this node is leaving, and then pings each neighbor and server over TCP. TCP
+     * preserves order, so a response shows that the announcement has arrived.
      */
     private void leave() {
         log.debug(
@@ -348,6 +348,16 @@ public class MembershipProtocol {
         for (ProbeTarget peer : detector.neighbors()) {
             pendingLeaveAcks.add(peer.id);
             node.emit(new ProtocolAction.Ping(peer.address, true));
+        }
+        for (MemberRecord member : table.liveExcept(node.id())) {
+            if (member.server()
+                    && member.state() == State.ALIVE
+                    && pendingLeaveAcks.add(member.process())) {
+                dissemination.send(member, List.of());
+                node.emit(
+                        new ProtocolAction.Ping(
+                                Objects.requireNonNull(member.socketAddress()), true));
+            }
         }
         if (pendingLeaveAcks.isEmpty()) {
             node.emit(new ProtocolAction.Left());
@@ -773,7 +783,11 @@ public class MembershipProtocol {
             if (!node.isStarting() && !hasYielded && node.prepareRefutation(update)) {
                 announce();
             }
-            nameConflict.onConflictReported(time());
+            if (keepsRunningDespite(update)) {
+                nameConflict.onMembersReceived();
+            } else {
+                nameConflict.onConflictReported(time());
+            }
             scheduleClaim(update);
         }
     }
@@ -796,9 +810,9 @@ public class MembershipProtocol {
         }
         olderNameHolder = record;
         boolean isNewConflict = !nameConflict.isClaimed(time());
-        if (nameConflict.onClaim(time())) {
+        if (!keepsRunningDespite(record) && nameConflict.onClaim(time())) {
             node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));
-        } else if (nameConflict.isAccepted()) {
+        } else if (nameConflict.isAccepted() || keepsRunningDespite(record)) {
             String line =
                     "node name conflict; this agent keeps running but is not visible to "
                             + "other members: ";
@@ -810,13 +824,19 @@ public class MembershipProtocol {
         scheduleClaim(record);
     }
 
+    private boolean keepsRunningDespite(MemberRecord holder) {
+        return joinPolicy.isEstablished() && !holder.id().equals(node.record().id());
+    }
+
     private boolean isPreviousLocalProcess(MemberRecord record) {
         return record.sharesAddress(node.record());
     }
 
     private void scheduleClaim(MemberRecord holder) {
         long interval =
-                nameConflict.isAccepted() ? ACCEPTED_CLAIM_INTERVAL_MILLIS : CLAIM_INTERVAL_MILLIS;
+                nameConflict.isAccepted() || keepsRunningDespite(holder)
+                        ? ACCEPTED_CLAIM_INTERVAL_MILLIS
+                        : CLAIM_INTERVAL_MILLIS;
         conflictingMember = holder;
         nextClaim = Math.min(nextClaim, clock.now() + interval);
     }

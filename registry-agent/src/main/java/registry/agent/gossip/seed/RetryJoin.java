@@ -170,6 +170,11 @@ public final class RetryJoin {
         return !remembered.isEmpty() || !names().stream().allMatch(this::isLocalAddress);
     }
 
+    /** Returns whether this node has been a member of a cluster and has not left it. */
+    public boolean hasRememberedMembers() {
+        return !remembered.isEmpty();
+    }
+
     private boolean isLocalAddress(String name) {
         try {
             return isSelf.test(parseLiteral(name));

@@ -19,6 +19,7 @@ import registry.rpc.encryption.Keyring;
  * @param memberFile the file that stores the last known members across restarts, or null to store
  *     nothing
  * @param keyring the gossip encryption keys
+ * @param hasAcls whether the cluster has ACLs enabled, as far as this agent knows at startup
  */
 public record GossipConfig(
         String nodeId,
@@ -31,7 +32,8 @@ public record GossipConfig(
         SortedMap<String, String> tags,
         AgentConfig.Gossip options,
         @Nullable Path memberFile,
-        Keyring keyring) {
+        Keyring keyring,
+        boolean hasAcls) {
     /**
      * Derives the gossip configuration from the agent configuration.
      *
@@ -43,7 +45,8 @@ public record GossipConfig(
             String nodeId,
             SortedMap<String, String> tags,
             @Nullable Path memberFile,
-            Keyring keyring) {
+            Keyring keyring,
+            boolean hasAcls) {
         return new GossipConfig(
                 nodeId,
                 config.node().name(),
@@ -55,7 +58,8 @@ public record GossipConfig(
                 tags,
                 config.gossip(),
                 memberFile,
-                keyring);
+                keyring,
+                hasAcls);
     }
 
     /** Returns whether an address refers to this node's gossip port. */

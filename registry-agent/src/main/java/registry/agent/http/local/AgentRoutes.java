@@ -16,17 +16,22 @@ import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 import registry.api.compat.GoBool;
 import registry.api.json.GoDuration;
+import registry.api.json.Json;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
+import registry.server.leader.AgentNodeEndpoint;
 
 /**
  * The {@code /v1/agent} endpoints for agent information, membership and lifecycle, compatible with
  * Consul 1.9.8.
  */
-record AgentRoutes(AgentConfig config, Membership membership, AgentControl control) {
+record AgentRoutes(
+        AgentConfig config, ServerClient servers, Membership membership, AgentControl control) {
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.NONE).add("GET", "/v1/agent/version", AgentRoutes::version);
         table.with(RequiredPermission.HANDLER).add("GET", "/v1/agent/members", this::members);
@@ -221,13 +226,37 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         return ApiResponse.empty(200);
     }
 
-    private ApiResponse forceLeave(ApiRequest request) {
+    private ApiResponse forceLeave(ApiRequest request) throws InterruptedException {
         if (request.query().has("wan")) {
             throw ApiException.badRequest(
                     "The wan parameter is not supported; remove the server from retry_join_wan instead");
         }
-        membership.forceLeave(request.rest(), request.query().has("prune"));
+        String node = request.rest();
+        Member member =
+                membership.members().stream()
+                        .filter(each -> each.name().equalsIgnoreCase(node))
+                        .findAny()
+                        .orElse(null);
+        boolean hasAcls = request.isAclEnabled();
+        if (member == null && hasAcls && removeProtectedNode(request, false)) {
+            return ApiResponse.empty(200);
+        }
+        // Gossip comes first, because it works without a leader.
+        membership.forceLeave(node, request.query().has("prune"));
+        if (member != null && hasAcls) {
+            removeProtectedNode(request, member.status() != Member.ALIVE);
+        }
         return ApiResponse.empty(200);
+    }
+
+    private boolean removeProtectedNode(ApiRequest request, boolean hasFailed)
+            throws InterruptedException {
+        var removal =
+                ServerRequest.of(
+                        AgentNodeEndpoint.FORCE_LEAVE,
+                        request.rest(),
+                        hasFailed ? Map.of("failed", List.of("")) : Map.of());
+        return Json.read(servers.call(removal.withToken(request.token())).body(), Boolean.class);
     }
 
     /** Parses the required {@code enable} parameter of the maintenance endpoints. */

@@ -21,7 +21,7 @@ public final class LocalRoutes {
             AgentControl control,
             Metrics metrics) {
         AgentConfig config = current.get();
-        new AgentRoutes(config, membership, control).addTo(table);
+        new AgentRoutes(config, serverClient, membership, control).addTo(table);
         new AgentTokenRoutes(serverClient, control.tokens()).addTo(table);
         new AgentServiceRoutes(config, local).addTo(table);
         new AgentCheckRoutes(local).addTo(table);

@@ -144,6 +144,11 @@ public record ApiRequest(
         return aclCache == null ? Authorizer.ALLOW_ALL : aclCache.authorizer(token);
     }
 
+    /** Returns false if every request is allowed, because the cluster has no ACLs. */
+    public boolean isAclEnabled() {
+        return authorizer() != Authorizer.ALLOW_ALL;
+    }
+
     /**
      * Returns the token secret sent with the request, or an empty string. Does not fall back to the
      * agent's default token.

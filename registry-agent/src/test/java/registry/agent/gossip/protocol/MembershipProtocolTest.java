@@ -15,6 +15,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
@@ -144,6 +145,35 @@ class MembershipProtocolTest {
                         output instanceof ProtocolAction.Log entry
                                 && entry.line().contains(older.nameConflictMessage()));
         assertThat(protocol.step(510, claim)).noneMatch(ProtocolAction.Log.class::isInstance);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, false, false", "true, true, true", "false, false, true"})
+    void onlyACloneStopsAnEstablishedAgent(boolean isEstablished, boolean isClone, boolean stops) {
+        MemberRecord self = member("n1", 8301);
+        var policy = new JoinPolicy(Duration.ofSeconds(30), 0, isEstablished);
+        var protocol =
+                new MembershipProtocol(
+                        self, new MemberTable(60_000, 60_000), policy, new Random(1), 0);
+        MemberRecord older =
+                TestRecords.forge(
+                        member(isClone ? "n1" : "n2", 8302),
+                        Map.of("Name", "n1", "Via", new UUID(1, 1).toString()));
+        var claim =
+                new ProtocolEvent.Message(
+                        older.process(), GossipMessage.of(older, 60_000, List.of()));
+        protocol.step(0, new ProtocolEvent.Tick(0));
+        protocol.step(0, new ProtocolEvent.CheckName(true));
+
+        List<ProtocolAction> actions = new ArrayList<>();
+        for (long now = 100; now < 20_000; now += 100) {
+            actions.addAll(protocol.step(now, new ProtocolEvent.Tick(now)));
+            actions.addAll(protocol.step(now, claim));
+        }
+
+        assertThat(actions.stream().anyMatch(ProtocolAction.GiveUp.class::isInstance))
+                .isEqualTo(stops);
+        assertThat(actions.contains(new ProtocolAction.NameChecked())).isEqualTo(!stops);
     }
 
     @Test

@@ -1,0 +1,187 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.it.Cluster;
+import registry.it.Launcher;
+import registry.it.Node;
+import registry.it.NodeLogs;
+
+/** Verifies who can replace and remove a node in a cluster with ACLs and gossip encryption. */
+@ExtendWith(NodeLogs.class)
+@Execution(ExecutionMode.CONCURRENT)
+final class ProtectedNodeIT {
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+    private static final String TOKEN = "manager";
+    private static final Map<String, Object> ACL =
+            Map.of(
+                    "enabled",
+                    true,
+                    "default_policy",
+                    "deny",
+                    "tokens",
+                    Map.of("initial_management", TOKEN));
+
+    @Test
+    void nodeOutlastsAnImpostorAndIsRemovedByItsOwnLeave() throws Exception {
+        try (Cluster cluster = start(Cluster.of(1).clients(1))) {
+            Node server = cluster.node("s1");
+            Node owner = cluster.node("c1");
+            eventually()
+                    .untilAsserted(() ->
+                            assertThat(owner.agent().dataDir().resolve("serf/members.json"))
+                                    .content()
+                                    .contains(server.address() + ":"));
+            owner.kill();
+            Node impostor =
+                    cluster.prepareGuest(
+                            "c1",
+                            cluster.addHost(),
+                            Map.of(
+                                    "encrypt",
+                                    SharedCluster.KEY,
+                                    "retry_join",
+                                    List.of(server.address())));
+            impostor.spawn();
+            awaitLog(impostor, "registry force-leave c1");
+            awaitHealth(server, owner, "critical");
+
+            owner.spawn();
+            awaitLog(owner, "this agent keeps running");
+            impostor.kill();
+
+            awaitHealth(server, owner, "passing");
+            assertThat(get(server, "/v1/catalog/node/c1")).contains(owner.address());
+            assertThat(get(server, "/v1/catalog/service/web")).contains(owner.address());
+
+            owner.cli("leave", "-token=" + TOKEN);
+            eventually().until(() -> get(server, "/v1/catalog/node/c1").strip().equals("null"));
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void agentTokenReadmitsReinstalledHostWithTheSameNodeId() {
+        try (Cluster cluster = plan(Cluster.of(1).clients(1)).prepare()) {
+            Node client = cluster.node("c1");
+            client.agent().reconfigure("node_id", "44444444-4444-4444-4444-444444444444");
+            client.agent().reconfigure("acl", Map.of("tokens", Map.of("agent", TOKEN)));
+            cluster.restart(cluster.nodes());
+            eventually()
+                    .until(() ->
+                            client.client()
+                                    .put(
+                                            "/v1/session/create",
+                                            "{\"NodeChecks\": []}".getBytes(UTF_8),
+                                            REQUEST_TIMEOUT)
+                                    .isOk());
+
+            reinstall(client);
+
+            eventually().until(() -> get(client, "/v1/session/node/c1").strip().equals("[]"));
+            awaitHealth(client, client, "passing");
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void reinstalledServersAreReadmittedWithAndWithoutALeader() throws Exception {
+        try (Cluster cluster = start(Cluster.of(3))) {
+            Node survivor = cluster.node("s1");
+            List<Node> others = cluster.servers().subList(1, 3);
+            reinstall(others.getFirst());
+            readmit(survivor, others.getFirst());
+            awaitHealthyCluster(survivor);
+
+            cluster.kill(others);
+            others.forEach(ProtectedNodeIT::reinstall);
+            for (Node server : cluster.servers()) {
+                awaitStatus(server, "outage-recovery.md");
+            }
+            survivor.kill();
+            survivor.writePeersJson();
+            survivor.spawn();
+
+            for (Node server : others) {
+                readmit(survivor, server);
+            }
+            awaitHealthyCluster(survivor);
+
+            survivor.cli("leave", "-token=" + TOKEN);
+            eventually()
+                    .until(() ->
+                            get(others.getFirst(), "/v1/catalog/node/s1").strip().equals("null"));
+        }
+    }
+
+    private static Cluster.Builder plan(Cluster.Builder size) {
+        return size.with("encrypt", SharedCluster.KEY)
+                .with("acl", ACL)
+                .with("service", Map.of("name", "web", "token", TOKEN))
+                .token(TOKEN);
+    }
+
+    private static Cluster start(Cluster.Builder size) {
+        return plan(size).start();
+    }
+
+    private static void reinstall(Node node) {
+        node.kill();
+        node.wipe();
+        node.spawn();
+    }
+
+    private static void readmit(Node operator, Node node) throws Exception {
+        awaitStatus(operator, "run: registry force-leave " + node.name());
+        awaitHealth(operator, node, "critical");
+        Launcher.Result result = operator.cli("force-leave", "-token=" + TOKEN, node.name());
+        assertThat(result.exit()).as(result.all()).isZero();
+        awaitHealth(operator, node, "passing");
+    }
+
+    private static void awaitHealthyCluster(Node observer) {
+        eventually()
+                .until(() ->
+                        get(observer, "/v1/operator/autopilot/health")
+                                .contains("\"FailureTolerance\":1"));
+        awaitStatus(observer, "\"Problems\":[]");
+    }
+
+    private static void awaitStatus(Node node, String text) {
+        eventually()
+                .untilAsserted(() -> assertThat(get(node, "/v1/health/summary")).contains(text));
+    }
+
+    private static void awaitLog(Node node, String text) {
+        eventually().until(() -> node.agent().log().contains(text));
+    }
+
+    private static void awaitHealth(Node observer, Node node, String status) {
+        eventually()
+                .untilAsserted(() ->
+                        assertThat(get(observer, "/v1/health/node/" + node.name()))
+                                .contains(status));
+    }
+
+    private static String get(Node node, String path) throws IOException, InterruptedException {
+        return node.client().get(path, REQUEST_TIMEOUT).text();
+    }
+
+    private static ConditionFactory eventually() {
+        return await().atMost(Duration.ofMinutes(2))
+                .pollInterval(Duration.ofMillis(250))
+                .ignoreExceptionsInstanceOf(IOException.class);
+    }
+}
