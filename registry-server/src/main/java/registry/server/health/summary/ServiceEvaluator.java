@@ -125,7 +125,9 @@ final class ServiceEvaluator {
         if (isNew && !risks.isEmpty()) {
             risks.add("");
         }
+        // An unmonitored HAProxy is a risk of its own, and its servers may be long gone.
         current.stream()
+                .filter(route -> route.balancer().isServing())
                 .flatMap(route -> route.backend().downServers().stream())
                 .filter(server -> !checks.unhealthy().contains(server))
                 .forEach(risks::add);
