@@ -264,7 +264,10 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * Requests the server's status without blocking. Does nothing if there is no connection.
      *
      * @param onStatus receives the status and the round-trip time in nanoseconds
-     * @param onTimeout called if the server does not respond within one second
+     * @param onTimeout called if the server does not respond within one second, plus a millisecond
+     *     for each pending request. The caller then moves these requests to another server. With a
+     *     fixed timeout, moving thousands would delay that server's status too, and they would
+     *     never come to rest.
      */
     public void requestStatus(BiConsumer<Status, Long> onStatus, Runnable onTimeout) {
         PeerConnection connection = dialer.connection();
@@ -273,7 +276,11 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         }
         long startNanos = System.nanoTime();
         connection
-                .call(RpcCodec.STATUS, ByteArrays.NONE, STATUS_TIMEOUT_MILLIS, 0)
+                .call(
+                        RpcCodec.STATUS,
+                        ByteArrays.NONE,
+                        (long) STATUS_TIMEOUT_MILLIS + retriableRequests.size(),
+                        0)
                 .whenComplete((bytes, error) -> {
                     if (error instanceof TimeoutException) {
                         onTimeout.run();

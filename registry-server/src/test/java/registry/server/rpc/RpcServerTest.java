@@ -9,6 +9,8 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -19,9 +21,11 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryState;
+import registry.rpc.RpcCodec;
 import registry.rpc.RpcProtocols;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Transport;
 import registry.server.ServerRoutes;
@@ -104,6 +108,42 @@ class RpcServerTest {
                         .isEqualTo(200);
             }
             assertThat(TestServer.get(queued).status()).isEqualTo(200);
+        }
+    }
+
+    @Test
+    void statusMayBeLateWhileThousandsOfRequestsArePending() throws Exception {
+        var received = new AtomicInteger();
+        var status = new CompletableFuture<PeerConnection.Request>();
+        transport.serve(
+                RpcProtocols.lanServer(
+                        "n1",
+                        request -> {
+                            if (request.type() == RpcCodec.STATUS) {
+                                status.complete(request);
+                            } else {
+                                received.incrementAndGet();
+                            }
+                        }));
+        InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
+        try (var client = new Transport(() -> "", null)) {
+            PeerDialer peer =
+                    client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+            QUICKLY.until(() -> peer.connection() != null);
+            var remote = new RemoteServer("n1", peer, false);
+            var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
+            for (int n = 0; n < 5_000; n++) {
+                Thread.startVirtualThread(
+                        new FutureTask<>(
+                                () -> remote.send(ServerRequest.of(KvEndpoint.GET, "a"), retry)));
+            }
+            await().until(() -> received.get() == 5_000);
+            var isResponsive = new CompletableFuture<Boolean>();
+            remote.requestStatus(
+                    (_, _) -> isResponsive.complete(true), () -> isResponsive.complete(false));
+            await().during(Duration.ofMillis(1_500)).until(() -> !isResponsive.isDone());
+            status.get().reply(RpcCodec.status(RemoteServer.Status.NONE));
+            assertThat(isResponsive.get()).isTrue();
         }
     }
 
