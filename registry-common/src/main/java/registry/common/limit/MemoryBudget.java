@@ -33,7 +33,7 @@ public enum MemoryBudget {
     LOCAL_STATE(40),
 
     /** One cache, or one set of buffers for gossip, DNS or handshakes. */
-    AUXILIARY(2, 64 << 20);
+    AUXILIARY(3, 64 << 20);
 
     private final int heapPercent;
     private final long maxBytes;
