@@ -1,7 +1,7 @@
 #!/bin/sh
 # Saves data directories of this version, so that later versions can be tested against them. Starts a server and a
 # client agent from target/registry, writes sample data, and kills both. Their data directories and API responses go to
-# it-tests/src/test/resources/data/VERSION. Requires curl.
+# it-tests/src/test/resources/data/VERSION. Requires curl and user namespaces.
 set -eu
 
 to=$PWD/it-tests/src/test/resources/data/${1:?usage: dev/keep-data.sh VERSION}
@@ -14,7 +14,9 @@ mkdir -p "$to/answers"
 agent() { # NAME NODE-ID FIRST-PORT ARGUMENTS...
     name=$1 id=$2 port=$3
     shift 3
-    target/registry/bin/registry agent -node="old-$name" -node-id="$id" -bind=127.0.0.1 -data-dir="$work/$name" \
+    # Hide the boot ID. An agent that finds the ID of another boot discards its check results.
+    unshare --map-root-user --mount sh -c 'mount --bind /dev/null /proc/sys/kernel/random/boot_id && exec "$@"' sh \
+        target/registry/bin/registry agent -node="old-$name" -node-id="$id" -bind=127.0.0.1 -data-dir="$work/$name" \
         -http-port="$port" -dns-port=$((port + 1)) -serf-lan-port=$((port + 2)) -server-port=$((port + 3)) "$@" >"$work/$name.log" 2>&1 &
     pids="$pids $!"
 }
@@ -35,7 +37,7 @@ until curl -s "http://127.0.0.1:8600/v1/health/node/old-client" | grep -q serfHe
 {
     send PUT 8600 agent/service/register '{"ID":"web1","Name":"web","Tags":["a","b"],"Port":80,"Meta":{"k":"v"},"EnableTagOverride":true,
         "TaggedAddresses":{"lan":{"Address":"10.0.0.1","Port":81}},"Weights":{"Passing":3,"Warning":1}}'
-    send PUT 8610 agent/service/register '{"Name":"db","Port":5432,"Check":{"CheckID":"dbttl","TTL":"240h"}}'
+    send PUT 8610 agent/service/register '{"Name":"db","Port":5432,"Check":{"CheckID":"dbttl","TTL":"876000h"}}'
     send PUT 8610 agent/check/pass/dbttl ''
     send PUT 8610 'agent/service/maintenance/db?enable=true&reason=moving' ''
     send PUT 8600 catalog/register '{"Node":"external","Address":"10.9.9.9","NodeMeta":{"external-node":"true"},
