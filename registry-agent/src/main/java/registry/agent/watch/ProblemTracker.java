@@ -65,7 +65,8 @@ final class ProblemTracker {
     /**
      * A problem that the handler knows, in the form in which it is stored across restarts.
      *
-     * @param announced the symptoms at the time of the last message
+     * @param announced the symptoms at the time of the last message, and those of the HAProxy
+     *     reports with which they disappeared
      * @param symptoms the symptoms that keep the incident open
      */
     private record Incident(
@@ -76,6 +77,7 @@ final class ProblemTracker {
             List<Symptom> announced,
             Set<Symptom> symptoms) {
         Incident {
+            announced = new ArrayList<>(announced);
             symptoms = symptoms == null ? new LinkedHashSet<>() : new LinkedHashSet<>(symptoms);
         }
     }
@@ -114,6 +116,7 @@ final class ProblemTracker {
     /** Records the result of a poll. */
     void observe(JsonNode summary, long nowNanos) {
         now = nowNanos;
+        Set<Symptom> ended = new HashSet<>(currentSymptoms());
         problems.clear();
         boolean hasLeader = summary.path("Leader").asBoolean();
         for (JsonNode problem : summary.path("Problems")) {
@@ -131,8 +134,11 @@ final class ProblemTracker {
         if (!hasLeader) {
             lastSeen.replaceAll((_, _) -> now);
         }
-        List<Symptom> current =
-                problems.values().stream().flatMap(each -> each.symptoms().stream()).toList();
+        List<Symptom> current = currentSymptoms();
+        if (hasLeader) {
+            current.forEach(ended::remove);
+            attributeToReports(ended);
+        }
         for (Symptom symptom : current) {
             firstSeen.putIfAbsent(symptom, now);
             lastSeen.put(symptom, now);
@@ -147,6 +153,27 @@ final class ProblemTracker {
                                         : (long) (delayNanos(each.getKey()) * MAX_GAP_FRACTION)));
         firstSeen.keySet().retainAll(lastSeen.keySet());
         incidents.values().forEach(incident -> incident.symptoms().retainAll(lastSeen.keySet()));
+    }
+
+    private List<Symptom> currentSymptoms() {
+        return problems.values().stream().flatMap(each -> each.symptoms().stream()).toList();
+    }
+
+    /**
+     * Failing requests disappear when the report of an unmonitored HAProxy expires or is dismissed.
+     * Their end is a recovery only if that report still exists.
+     */
+    private void attributeToReports(Set<Symptom> ended) {
+        for (Incident incident : incidents.values()) {
+            if (incident.symptoms().stream()
+                    .anyMatch(each -> each.subject() == Subject.SERVICE && ended.contains(each))) {
+                ended.stream()
+                        .filter(each ->
+                                each.subject() == Subject.HAPROXY
+                                        && !incident.announced().contains(each))
+                        .forEach(incident.announced()::add);
+            }
+        }
     }
 
     /**

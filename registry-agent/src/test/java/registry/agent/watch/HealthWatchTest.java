@@ -82,7 +82,10 @@ class HealthWatchTest {
                 };
         var watch =
                 new HealthWatch(
-                        new HealthWatch.Target("dc1", source, _ -> isRegistered),
+                        new HealthWatch.Target(
+                                "dc1",
+                                source,
+                                symptom -> isRegistered && symptom.subject() != Subject.HAPROXY),
                         Duration.ofMinutes(5),
                         handler,
                         (_, _) -> {},
@@ -112,6 +115,18 @@ class HealthWatchTest {
 
     private static List<Cause> check(String name, String output) {
         return List.of(new Cause("n1", "id", name, "critical", null, output, 0, List.of()));
+    }
+
+    @Test
+    void outageThatEndsWithAnExpiredReportIsNoRecovery() {
+        Problem web = down(Kind.CHECKS_FAILING, "web", "");
+        Problem unmonitored =
+                down(Kind.CHECKS_FAILING, "lb1", "")
+                        .withSymptoms(List.of(Symptom.risk(Subject.HAPROXY, "lb1", "")));
+        Instant expiry = clock.now().plusSeconds(60);
+        runTimeline(
+                120, () -> clock.now().isBefore(expiry) ? List.of(web, unmonitored) : List.of());
+        assertThat(texts().getLast()).contains("[CLOSED]", "web is down");
     }
 
     @Test
