@@ -294,7 +294,9 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         local.stopSync();
         cluster.membership.leave();
-        if (storage.keyring.isEnabled() && (server == null || config.acl().server().enabled())) {
+        if (storage.keyring.isEnabled()
+                && (config.acl().server().enabled()
+                        || server == null && storage.tokens.isAclEnabled())) {
             cluster.removeProtectedNode(storage);
         }
         if (server != null) {
@@ -335,7 +337,8 @@ public final class Agent implements AgentControl, AutoCloseable {
                                 storage.directory.path().resolve("snapshot-staging")),
                         out -> server.writeSnapshot(out, leaderTimeout),
                         snapshotAgent.interval(),
-                        new SnapshotOwnerElection(cluster.membership, config.node().name()),
+                        new SnapshotOwnerElection(
+                                cluster.membership, server.consensus(), config.node().name()),
                         cluster.members::set,
                         Clock.PLATFORM));
     }

@@ -5,14 +5,16 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BooleanSupplier;
 import registry.rpc.membership.MembershipView;
+import registry.server.raft.Consensus;
 
 /**
  * The rule that decides whether this server is the snapshot owner, meaning the server that saves
- * the scheduled snapshots. The candidates are the live servers that are configured to save
- * snapshots, and the candidate whose name sorts first is the owner. The owner therefore does not
- * change with the Raft leader. During a network partition, there may be more than one owner.
+ * the scheduled snapshots. The candidates are this server and the live Raft voters that are
+ * configured to save snapshots, and the candidate whose name sorts first is the owner. The owner
+ * therefore does not change with the Raft leader. During a network partition, there may be more
+ * than one owner.
  */
-public record SnapshotOwnerElection(MembershipView members, String self)
+public record SnapshotOwnerElection(MembershipView members, Consensus consensus, String self)
         implements BooleanSupplier {
     /** The gossip tag that marks a server as a candidate. */
     private static final String TAG = "snapshot_agent";
@@ -24,7 +26,17 @@ public record SnapshotOwnerElection(MembershipView members, String self)
 
     @Override
     public boolean getAsBoolean() {
-        return isOwner(members.all(), self);
+        // Gossip also lists the servers of other clusters, and can be forged.
+        List<String> voters =
+                consensus.peers().stream()
+                        .filter(Consensus.Peer::voter)
+                        .map(Consensus.Peer::node)
+                        .toList();
+        return isOwner(
+                members.all().stream()
+                        .filter(peer -> peer.name().equals(self) || voters.contains(peer.name()))
+                        .toList(),
+                self);
     }
 
     static boolean isOwner(List<MembershipView.Peer> members, String self) {

@@ -134,6 +134,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         id = Math.max(id, nanos);
         Path file = directory.resolve("consul-" + id + ".snap");
         Path partial = directory.resolve(file.getFileName() + PARTIAL_SUFFIX);
+        boolean hasRecent = newest().filter(now.minus(config.interval())::isBefore).isPresent();
         Saved saved;
         try {
             write(source, partial);
@@ -145,6 +146,13 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         DurableFiles.syncDirectory(directory);
         try {
             runCommand(file);
+        } catch (CommandException e) {
+            // Keep one file per interval, or the retries would push older snapshots out of
+            // retention.
+            if (hasRecent) {
+                Files.deleteIfExists(file);
+            }
+            throw e;
         } finally {
             if (config.path() == null) {
                 Files.deleteIfExists(file);

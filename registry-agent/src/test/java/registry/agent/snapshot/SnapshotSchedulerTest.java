@@ -175,6 +175,22 @@ class SnapshotSchedulerTest {
     }
 
     @Test
+    void retriesOfFailingCommandKeepOneFilePerInterval() throws Exception {
+        Path kept = dir.resolve("kept");
+        SnapshotStore failing = store(5, kept, "exit 3");
+        for (Instant time :
+                List.of(
+                        START,
+                        START.plusSeconds(1),
+                        START.plusSeconds(2),
+                        START.plus(failing.config().interval()))) {
+            assertThatThrownBy(() -> failing.save(out -> out.write(archive), time))
+                    .hasMessageContaining("command failed");
+        }
+        assertThat(kept.toFile().list()).hasSize(2);
+    }
+
+    @Test
     void reportsMetricsOnlyOnOwner() throws Exception {
         Map<String, Double> gauges = new HashMap<>();
         var scheduler = scheduler(store(1, dir, ""));
