@@ -85,7 +85,7 @@ public record AgentNodeEndpoint(ServerContext server) {
     }
 
     static String readmissionAdvice(String node) {
-        return "the node name belongs to another installation. If this host replaces it, run: registry force-leave "
+        return "the node name belongs to another installation. Only if you reinstalled that host, run: registry force-leave "
                 + node;
     }
 
