@@ -44,6 +44,8 @@ final class ProtectedNodeIT {
                             assertThat(owner.agent().dataDir().resolve("serf/members.json"))
                                     .content()
                                     .contains(server.address() + ":"));
+            eventually()
+                    .until(() -> get(server, "/v1/catalog/service/web").contains(owner.address()));
             owner.kill();
             Node impostor =
                     cluster.prepareGuest(
