@@ -120,7 +120,8 @@ final class DiagnosisIT {
             within(TIMEOUT).until(() -> summary().path("State").asText().equals("maintenance"));
             instance.kill();
             within(TIMEOUT).until(() -> get("/v1/health/state/critical").size() == 2);
-            assertThat(dueNotifications()).isEmpty();
+            // HAProxy's report can lag for a few seconds, which the delays of a real watch cover.
+            within(TIMEOUT).untilAsserted(() -> assertThat(dueNotifications()).isEmpty());
             instance.restore();
             within(TIMEOUT).until(() -> get("/v1/health/state/critical").size() == 1);
             instance.setMaintenance(false);
@@ -129,9 +130,11 @@ final class DiagnosisIT {
         var added = new Application("new", site.appHost, 9003);
         added.register();
         within(TIMEOUT).until(() -> !summary().path("Problems").isEmpty());
-        assertThat(dueNotifications())
-                .as("a first deployment is only a risk")
-                .containsExactly("degraded");
+        within(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(dueNotifications())
+                                .as("a first deployment is only a risk: %s", summary())
+                                .containsExactly("degraded"));
         added.deregister();
         start();
     }
