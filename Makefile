@@ -82,7 +82,7 @@ verify-rest: test-programs lint build
 	@echo "running the unit tests that are slow or need other programs"
 	@$(STEP) unit-verify $(MVN) test -Dgroups=verify
 	@sh dev/earlier.sh target/earlier
-	@echo "running the integration tests (about 15 minutes on two cores)"
+	@echo "running the integration tests (about 25 minutes on two cores)"
 	@$(STEP) integration $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests -Dregistry.excludedGroups=$(LONG),core
 	@echo "running the busy site (about three minutes)"
 	@dev/bench-site.py --short
@@ -102,7 +102,7 @@ unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
 
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: about 15 minutes on two cores")
+	@$(if $(T),:,echo "running the integration tests: about 25 minutes on two cores")
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## run the long randomized tests
