@@ -158,6 +158,13 @@ final class HealthSummaryFaultsIT {
                 });
     }
 
+    private static void awaitLogged(String level, String state) {
+        String line = "\\[" + level + "].* cluster health changed: state=" + state;
+        await().atMost(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.awaitLeader().agent().log()).containsPattern(line));
+    }
+
     @Test
     void reportsServiceDownWhenNoInstanceIsAvailable() throws Exception {
         setMaintenance(otherNode, "shop-2", true);
@@ -166,12 +173,14 @@ final class HealthSummaryFaultsIT {
                 WARNING,
                 "kernel update",
                 "-disable -service=shop-2");
+        awaitLogged("INFO", "maintenance");
         backendError = "out of memory";
         awaitReported(
                 "shop is down",
                 CRITICAL,
                 "0 of 2 instances passing, 1 in maintenance",
                 backendError);
+        awaitLogged("WARN", "down");
         backendError = "";
         setMaintenance(uiNode, "shop-1", true);
         awaitReported("shop is down", CRITICAL, "2 in maintenance");

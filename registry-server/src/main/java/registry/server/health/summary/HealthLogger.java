@@ -53,7 +53,8 @@ final class HealthLogger {
                         : summary.problems().getFirst().describe();
         if (message.equals(previousMessage) && !message.equals(loggedMessage)) {
             loggedMessage = message;
-            log.atLevel(summary.problems().isEmpty() ? Level.INFO : Level.WARN)
+            boolean isFailure = summary.state().isWorseThan(HealthSummary.State.MAINTENANCE);
+            log.atLevel(isFailure ? Level.WARN : Level.INFO)
                     .log(
                             "cluster health changed: state={} message=\"{}\"",
                             summary.state().jsonValue(),
