@@ -45,6 +45,10 @@ import registry.it.Soak;
 final class LongRunIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
+    /** A shorter run would end during the warm-up, with too few samples to compare. */
+    private static final Duration LENGTH =
+            Collections.max(List.of(Soak.LENGTH, Duration.ofMinutes(12)));
+
     @TempDir private Path tempDir;
 
     private final ScheduledExecutorService scheduler = Executors.newScheduledThreadPool(4);
@@ -68,11 +72,11 @@ final class LongRunIT {
                 scheduler.scheduleAtFixedRate(() -> sample(usage), 0, 30, TimeUnit.SECONDS);
                 Awaitility.await()
                         .pollInterval(Duration.ofSeconds(1))
-                        .atMost(Soak.LENGTH.plusMinutes(1))
+                        .atMost(LENGTH.plusMinutes(1))
                         .failFast(() ->
                                 !cluster.unexpectedlyExitedNodes().isEmpty()
                                         || !registryHaproxy.isAlive())
-                        .until(() -> usage.elapsed().compareTo(Soak.LENGTH) >= 0);
+                        .until(() -> usage.elapsed().compareTo(LENGTH) >= 0);
             } finally {
                 // Wait for the requests in flight, which would fail if their target stopped first.
                 scheduler.close();
