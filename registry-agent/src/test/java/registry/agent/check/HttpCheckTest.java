@@ -511,6 +511,16 @@ class HttpCheckTest {
     }
 
     @Test
+    void passesWithManyLongTrailers() throws Exception {
+        String trailers = ("Server-Timing: " + "x".repeat(500) + "\r\n").repeat(20);
+        handlesUnusualAndMalformedResponses(
+                "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n"
+                        + trailers
+                        + "\r\n",
+                "200 OK Output: ok");
+    }
+
+    @Test
     void rejectsLineBreaksInHeadersAndMethod() throws Exception {
         String url = base + "/echo";
 
