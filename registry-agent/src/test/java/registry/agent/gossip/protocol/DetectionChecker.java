@@ -37,17 +37,15 @@ record DetectionChecker(Simulation simulation) {
             // failure report. The subject will refute that report.
             return;
         }
-        // During packet loss, TCP retransmissions delay a refutation. Allow for that delay only if
-        // the observer is a client agent that has recently resumed from a pause. Such an agent is
-        // still processing outdated reports.
-        boolean isCatchingUp =
-                simulation.loss > 0
-                        && !observer.machine.isServer
-                        && observer.resumed > observer.joined
-                        && now - observer.resumed < Simulation.MAX_TCP_TIMEOUT_MILLIS;
-        long refutationDelay =
-                isCatchingUp ? Simulation.MAX_TCP_TIMEOUT_MILLIS : REFUTATION_DELAY_MILLIS;
-        if (now - Math.max(subject.resumed, simulation.healedAt) < refutationDelay) {
+        if (simulation.loss > 0
+                && !observer.machine.isServer
+                && countProbes(observer, subject, FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS)
+                        == 1) {
+            // A client agent checks a report about a non-neighbor with one ping; see Suspicions.
+            // That ping can be lost while TCP retransmissions delay the refutation.
+            return;
+        }
+        if (now - Math.max(subject.resumed, simulation.healedAt) < REFUTATION_DELAY_MILLIS) {
             // The node that was marked as failed has just resumed, or the network has just healed.
             // That node's refutation may therefore still be in transit.
             return;
@@ -91,11 +89,9 @@ record DetectionChecker(Simulation simulation) {
                 reachingCount += reaches ? 1 : 0;
             }
         }
-        long probeCount =
-                observer.probeTimes.getOrDefault(subject.id, List.of()).stream()
-                        .filter(when -> now - when < 2_000)
-                        .count();
-        boolean badLuck = simulation.loss > 0 && probeCount >= MIN_UNANSWERED_PROBES;
+        boolean badLuck =
+                simulation.loss > 0
+                        && countProbes(observer, subject, 2_000) >= MIN_UNANSWERED_PROBES;
         // Indirect probes are not possible without UDP.
         boolean cutOff =
                 simulation.udpBlocked
@@ -106,6 +102,12 @@ record DetectionChecker(Simulation simulation) {
                     "%s; %d of %d other nodes can reach it"
                             .formatted(description, reachingCount, all));
         }
+    }
+
+    private long countProbes(Process observer, Process subject, long windowMillis) {
+        return observer.probeTimes.getOrDefault(subject.id, List.of()).stream()
+                .filter(when -> simulation.now - when < windowMillis)
+                .count();
     }
 
     private boolean isDeaf(Machine observer) {

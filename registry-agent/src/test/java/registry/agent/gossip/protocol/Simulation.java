@@ -38,7 +38,7 @@ final class Simulation {
      * message is lost. Without a limit, the message could still be delayed long after the network
      * has healed.
      */
-    static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
+    private static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
 
     /**
      * The interval at which simulated TCP retransmits data during a partition. Delayed data arrives
