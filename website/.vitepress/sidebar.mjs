@@ -99,6 +99,7 @@ const sections = {
     'ACL rules': 'reference/acl',
     'Consul data': 'reference/consul-data',
     'Metrics': 'reference/metrics',
+    'Test cluster control API': 'reference/test-cluster',
     'Limits': 'reference/limits',
     'Benchmarks': 'reference/benchmarks',
     'Web UI': 'reference/web-ui',
