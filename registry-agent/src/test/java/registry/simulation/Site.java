@@ -3,17 +3,18 @@ package registry.simulation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.stream.IntStream;
 import registry.common.task.VirtualClock;
 import registry.server.health.summary.SimulatedLeader;
 
 /** Three servers, three application hosts, two load balancers, and their clients. */
 final class Site {
+    /** The leader does not record brief states, so a service that passed for less may stay new. */
+    private static final int MIN_SERVING_SECONDS = 4;
+
     final VirtualClock clock = new VirtualClock();
     final SimulatedLeader leader = new SimulatedLeader(clock);
     final Oracle oracle = new Oracle();
@@ -24,7 +25,7 @@ final class Site {
     int electionEndsAt;
     boolean isWatchRestarting;
 
-    private final Set<String> servicesThatHaveServed = new HashSet<>();
+    private final Map<String, Integer> servingSeconds = new HashMap<>();
     private int nextPort = 1;
 
     Site(Random random) {
@@ -116,7 +117,7 @@ final class Site {
                     oracle.possibleRisk(app.service, app);
                 }
                 if (entry != null && entry.isPassing()) {
-                    servicesThatHaveServed.add(app.service);
+                    servingSeconds.merge(app.service, 1, Integer::sum);
                 }
                 isUsable.merge(app.service, app.isUsable(), Boolean::logicalOr);
                 if (!app.isReachable() && !app.isDrained() && host.isOn) {
@@ -126,10 +127,12 @@ final class Site {
                 }
             }
         }
-        servicesThatHaveServed.retainAll(isUsable.keySet());
+        servingSeconds.keySet().retainAll(isUsable.keySet());
         isUsable.forEach((service, usable) -> {
-            if (!usable && servicesThatHaveServed.contains(service)) {
+            if (!usable && servingSeconds.getOrDefault(service, 0) >= MIN_SERVING_SECONDS) {
                 oracle.outage(service);
+            } else if (!usable && servingSeconds.containsKey(service)) {
+                oracle.possibleOutage(service);
             }
         });
     }
