@@ -35,6 +35,9 @@ final class Backend {
     private long successesSinceFailure = 1000;
     private long failuresOfFault;
 
+    /** The last report of a stopped controller stays in effect, although the failures may end. */
+    private boolean reportMayShowFailures;
+
     Backend(String key, String service, String tag, Random random) {
         this.key = key;
         this.service = service;
@@ -108,10 +111,12 @@ final class Backend {
                                 > IntStream.of(recentRequests).sum()) {
             oracle.possibleOutage(service);
         }
+        boolean hasFailedRecently = now - lastFailure < 20 || successesSinceFailure < 400;
+        reportMayShowFailures = isMonitored ? hasFailedRecently : reportMayShowFailures;
         // A rate of 5% can be distinguished from isolated errors only after several failures.
         if (failuresOfFault >= 10) {
             oracle.risk(service, this);
-        } else if (now - lastFailure < 20 || successesSinceFailure < 400) {
+        } else if (hasFailedRecently || reportMayShowFailures) {
             oracle.possibleRisk(service, service);
         }
         if (errorRate > 0) {
