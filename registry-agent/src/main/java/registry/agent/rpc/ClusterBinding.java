@@ -224,14 +224,16 @@ public final class ClusterBinding implements AutoCloseable {
         if (!selection.clusterId().equals(stored.selection().clusterId())) {
             voters = List.of();
         }
-        if (!selector.clusterId().equals(clusterId)) {
-            clusterId = selector.clusterId();
-            listeners.forEach(Runnable::run);
-        }
         var next = new Stored(selection, voters);
         if (!next.equals(stored)) {
             stored = next;
             fileWriter.request();
+        }
+        if (!selector.clusterId().equals(clusterId)) {
+            // Store the ID first, so that a crash does not return the agent to a replaced cluster.
+            fileWriter.flush();
+            clusterId = selector.clusterId();
+            listeners.forEach(Runnable::run);
         }
         isSettled = selector.isSettled(all);
         monitor.poll(isSettled ? Set.of() : serverAddresses().keySet());

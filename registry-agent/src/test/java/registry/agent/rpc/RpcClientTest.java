@@ -13,8 +13,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
@@ -53,47 +51,7 @@ import registry.server.rpc.LeaderForwarder;
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {
     private final List<AutoCloseable> opened = new ArrayList<>();
-    private final Gossip gossip = new Gossip();
-
-    /** A membership view that the test controls. */
-    private static final class Gossip implements MembershipView {
-        final List<Peer> peers = new CopyOnWriteArrayList<>();
-        final List<Runnable> listeners = new CopyOnWriteArrayList<>();
-        volatile boolean joining;
-
-        void put(String name, int port, State state) {
-            peers.removeIf(peer -> peer.name().equals(name));
-            peers.add(
-                    new Peer(
-                            name,
-                            name,
-                            "127.0.0.1",
-                            true,
-                            port,
-                            state,
-                            new TreeMap<>(),
-                            new TreeMap<>()));
-            listeners.forEach(Runnable::run);
-        }
-
-        @Override
-        public List<Peer> all() {
-            return peers;
-        }
-
-        @Override
-        public boolean isJoining() {
-            return joining;
-        }
-
-        @Override
-        public void onChange(Runnable listener) {
-            listeners.add(listener);
-        }
-
-        @Override
-        public void publish(SortedMap<String, String> metadata) {}
-    }
+    private final FakeGossip gossip = new FakeGossip();
 
     /** A fake server that keeps blocking queries pending until the test completes them. */
     private final class FakeServer implements ServerClient, AutoCloseable {

@@ -22,7 +22,7 @@ import registry.common.task.Loop;
  */
 public final class BackgroundWriter implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(BackgroundWriter.class);
-    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration FLUSH_TIMEOUT = Duration.ofSeconds(3);
 
     private final String name;
     private final DiskIo.Action<IOException> write;
@@ -78,28 +78,36 @@ public final class BackgroundWriter implements AutoCloseable {
         }
     }
 
-    /** Completes the requested write, but waits only a few seconds for a hung disk. */
+    /**
+     * Completes the requested write, but waits only a few seconds for a hung disk. A failure is
+     * logged instead of thrown.
+     */
+    public void flush() {
+        var task =
+                new FutureTask<>(() -> {
+                    writeIfRequested();
+                    return true;
+                });
+        DiskIo.EXECUTOR.execute(task);
+        try {
+            task.get(FLUSH_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException e) {
+            log.warn("failed to save state: task={} error=\"{}\"", name, failure);
+        } catch (TimeoutException e) {
+            log.warn("timed out saving state: task={}", name);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** {@linkplain #flush Flushes} and stops this writer. */
     @Override
     public void close() {
         if (closed) {
             return;
         }
         closed = true;
-        var lastWrite =
-                new FutureTask<>(() -> {
-                    writeIfRequested();
-                    return true;
-                });
-        DiskIo.EXECUTOR.execute(lastWrite);
-        try {
-            lastWrite.get(CLOSE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
-        } catch (ExecutionException e) {
-            log.warn("failed to save state at shutdown: task={} error=\"{}\"", name, failure);
-        } catch (TimeoutException e) {
-            log.warn("timed out saving state at shutdown: task={}", name);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        flush();
         loop.close();
     }
 }

@@ -59,6 +59,21 @@ final class BackgroundWriterTest {
     }
 
     @Test
+    void flushStopsWaitingForHungWrite() {
+        var disk = new Semaphore(0);
+        try (var writer =
+                new BackgroundWriter("test", Clock.SYSTEM, disk::acquireUninterruptibly)) {
+            writer.request();
+            await().until(disk::hasQueuedThreads);
+
+            writer.flush();
+
+            assertThat(disk.hasQueuedThreads()).isTrue();
+            disk.release();
+        }
+    }
+
+    @Test
     void requestsDuringHungWriteShareOneWriteThatCloseCompletes() {
         var disk = new Semaphore(0);
         var writer =
