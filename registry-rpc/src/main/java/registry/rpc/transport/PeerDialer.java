@@ -145,7 +145,8 @@ public final class PeerDialer implements AutoCloseable {
             if ((peerId.isEmpty() || lacksCertificate) && !socket.isClosed()) {
                 throw new HandshakeRejectedException(
                         stream.tls() == null
-                                ? "the peer closed the connection during the handshake. If the "
+                                ? "the peer closed the connection during the handshake. It may "
+                                        + "belong to another cluster; check its log. If the "
                                         + "peer sets encrypt, configure the same key on this node "
                                         + "and leave encrypt_verify_outgoing enabled. If the peer "
                                         + "sets verify_incoming, configure ca_file and "
