@@ -91,8 +91,9 @@ final class Backend {
         recentRequests[now % 20] = isMonitored ? requests : 0;
         recentFailures[now % 20] = isMonitored ? failures : 0;
         firstConsecutiveFailure = consecutiveFailures == 0 ? now : firstConsecutiveFailure;
+        // The failures of an empty backend say nothing about the servers that it gets later.
         consecutiveFailures =
-                isMonitored && errorRate > 0 && failures == requests
+                isMonitored && !pool.isEmpty() && errorRate > 0 && failures == requests
                         ? consecutiveFailures + failures
                         : 0;
         lastFailure = failures > 0 ? now : lastFailure;
