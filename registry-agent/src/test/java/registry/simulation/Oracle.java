@@ -115,19 +115,14 @@ final class Oracle {
         for (JsonNode change : notification.path("Changes")) {
             messages++;
             String id = change.path("ID").asText();
-            Set<String> names =
-                    new HashSet<>(
-                            List.of(
-                                    (change.path("Title").asText()
-                                                    + " "
-                                                    + change.path("Detail").asText())
-                                            .split("\\W+")));
+            String message = change.path("Title").asText() + "; " + change.path("Detail").asText();
+            Set<String> names = words(message);
             Incident incident =
                     open.computeIfAbsent(id, _ -> new Incident(new HashSet<>(), new HashSet<>()));
             switch (change.path("To").asText()) {
                 case "down" -> {
                     List<String> down =
-                            names.stream()
+                            words(message.replaceAll("[^;]* fewer healthy instances", "")).stream()
                                     .filter(name ->
                                             now - lastPossibleOutages.getOrDefault(name, -1000)
                                                     <= DEADLINE_SECONDS)
@@ -166,6 +161,10 @@ final class Oracle {
             incident.names().addAll(names);
         }
         announced.addAll(newlyAnnounced);
+    }
+
+    private static Set<String> words(String text) {
+        return Set.copyOf(List.of(text.split("\\W+")));
     }
 
     void checkAllEnded() {

@@ -93,10 +93,14 @@ final class Site {
 
     private void observeHosts() {
         for (Host host : hosts) {
-            if (!host.isOn && !host.hasLeft && (host.isServer() || !host.isInMaintenance)) {
+            if (host.isOn || host.hasLeft) {
+                continue;
+            }
+            if (host.isServer() || !host.isInMaintenance && !host.isMaintenanceRegistered) {
                 oracle.risk(host.name, host);
-            } else if (!host.isOn && !host.hasLeft && !host.isMaintenanceRegistered) {
-                // The host was drained without a quorum, so the servers cannot know that.
+            } else if (host.isInMaintenance != host.isMaintenanceRegistered) {
+                // The maintenance started or ended without a quorum, so the servers cannot know
+                // that.
                 oracle.possibleRisk(host.name, host);
             }
         }
