@@ -72,18 +72,17 @@ final class ResourceUsage {
     }
 
     /**
-     * Returns a description of each metric that appears to leak. The method compares a metric's
-     * peak in the last third of the run with its peak in the middle third. The metric leaks if the
-     * increase exceeds both the metric's tolerance and 10%. The first third is ignored because
-     * caches and pools are still filling.
+     * Returns a description of each metric whose median grew by more than its tolerance from the
+     * middle third of the run to the last third. The first third is ignored because caches and
+     * pools are still filling. Peaks would mistake a brief spike in resident memory for a leak.
      */
     synchronized List<String> suspectedLeaks() {
         var leaks = new ArrayList<String>();
         processes.forEach((name, process) -> {
             int third = process.samples.size() / 3;
             for (Metric metric : Metric.values()) {
-                long before = peak(process.samples.subList(third, 2 * third), metric);
-                long after = peak(process.samples.subList(2 * third, 3 * third), metric);
+                long before = median(process.samples.subList(third, 2 * third), metric);
+                long after = median(process.samples.subList(2 * third, 3 * third), metric);
                 if (after > before + Math.max(metric.toleratedGrowth, before / 10)) {
                     leaks.add(
                             "%s of %s grew from %d to %d"
@@ -94,8 +93,10 @@ final class ResourceUsage {
         return leaks;
     }
 
-    private static long peak(List<long[]> samples, Metric metric) {
-        return samples.stream().mapToLong(sample -> sample[metric.ordinal()]).max().orElse(0);
+    private static long median(List<long[]> samples, Metric metric) {
+        long[] values =
+                samples.stream().mapToLong(sample -> sample[metric.ordinal()]).sorted().toArray();
+        return values[values.length / 2];
     }
 
     /** Writes all samples as comma-separated values. */
