@@ -71,8 +71,9 @@ final class UiIT {
         backend.createContext(
                 "/",
                 exchange -> {
-                    byte[] text = (isFull.get() ? "disk is full" : "fine").getBytes(UTF_8);
-                    exchange.sendResponseHeaders(isFull.get() ? 503 : 200, text.length);
+                    boolean fails = isFull.get();
+                    byte[] text = (fails ? "disk is full" : "fine").getBytes(UTF_8);
+                    exchange.sendResponseHeaders(fails ? 503 : 200, text.length);
                     exchange.getResponseBody().write(text);
                     exchange.close();
                 });
