@@ -2,10 +2,9 @@ package registry.haproxy;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.HashMap;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
@@ -13,7 +12,9 @@ import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.config.ConfigSchema;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.PublishRule;
 import registry.haproxy.reconcile.PublishedServices;
+import registry.haproxy.reconcile.PublishedServices.Match;
 import registry.haproxy.render.ConfigFile;
 import registry.haproxy.render.ConfigRenderer;
 
@@ -33,12 +34,10 @@ final class CheckCommand {
         ControllerConfig baseConfig = HaproxyMain.readConfig(flags);
         // Add a dummy service for each publish rule, so that the rule is validated even if no
         // service matches it yet.
-        Map<String, Set<String>> dummyServices = new HashMap<>();
-        baseConfig
-                .publish()
-                .forEach(rule ->
-                        dummyServices.put(
-                                "check-" + dummyServices.size(), Set.of(rule.get("tag").asText())));
+        List<Match> dummyServices = new ArrayList<>();
+        for (PublishRule rule : baseConfig.publish()) {
+            dummyServices.add(new Match(rule.name(), "check-" + dummyServices.size()));
+        }
         ControllerConfig config =
                 PublishedServices.withPublished(baseConfig, dummyServices, Map.of());
         String problem = ConfigFile.validationError(config);
@@ -70,7 +69,7 @@ final class CheckCommand {
                             + "or use \"registry-haproxy run -exec\"%n",
                     file);
         }
-        boolean hasRuleFilters = baseConfig.publish().stream().anyMatch(rule -> rule.has("filter"));
+        boolean hasRuleFilters = baseConfig.publish().stream().anyMatch(PublishRule::hasFilter);
         try {
             // Query the registry so that it validates the filter expressions. The query also logs
             // a warning for each service without healthy instances.

@@ -146,7 +146,7 @@ final class RecipesTest {
                                 .add(service));
         for (var rule : config.publish()) {
             users.put(PUBLISHED_SERVICE, List.of());
-            registry.tag(PUBLISHED_SERVICE, rule.path("tag").asText());
+            registry.tag(PUBLISHED_SERVICE, rule.tag());
         }
         for (var entry : users.entrySet()) {
             boolean usesTls =
@@ -206,15 +206,14 @@ final class RecipesTest {
             }
         }
         for (var rule : config.publish()) {
-            String host = rule.path("host").asText().replace("{name}", PUBLISHED_SERVICE);
-            String path = rule.path("path").asText().replace("{name}", PUBLISHED_SERVICE);
+            Route route = rule.route(PUBLISHED_SERVICE);
             targets.add(
                     routed(
                             config,
-                            rule.path("frontend").asText(),
+                            rule.frontend(),
                             PUBLISHED_SERVICE,
-                            host.replace("*", "any"),
-                            path));
+                            route.hosts().getFirst().replace("*", "any"),
+                            route.paths().getFirst()));
         }
         assertThat(targets).isNotEmpty();
         return targets;

@@ -7,6 +7,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -21,7 +22,7 @@ import registry.api.json.Json;
  */
 public final class StubRegistry implements AutoCloseable {
     private final Map<String, Map<String, String>> services = new HashMap<>();
-    private final Map<String, String> tags = new HashMap<>();
+    private final Map<String, List<String>> tags = new HashMap<>();
     private int port;
     private HttpServer server;
     private long index = 10;
@@ -110,7 +111,7 @@ public final class StubRegistry implements AutoCloseable {
 
     /** Adds the service to the catalog's service list with the given tag. */
     synchronized void tag(String service, String tag) {
-        tags.put(service, tag);
+        tags.computeIfAbsent(service, _ -> new ArrayList<>()).add(tag);
         changed();
     }
 
@@ -177,11 +178,9 @@ public final class StubRegistry implements AutoCloseable {
                 return;
             }
             responseIndex = index;
-            Map<String, List<String>> listed = new HashMap<>();
-            tags.forEach((name, tag) -> listed.put(name, List.of(tag)));
             body =
                     path.equals("/v1/catalog/services")
-                            ? Json.write(listed)
+                            ? Json.write(tags)
                             : ("["
                                             + String.join(
                                                     ",",

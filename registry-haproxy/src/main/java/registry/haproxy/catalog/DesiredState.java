@@ -143,7 +143,7 @@ public final class DesiredState {
     }
 
     /** Removes all services other than the given ones. */
-    synchronized void retainServices(List<ServiceConfig> retained) {
+    public synchronized void retainServices(List<ServiceConfig> retained) {
         services.keySet().retainAll(retained.stream().map(ServiceConfig::key).toList());
     }
 

@@ -158,6 +158,30 @@ public final class ConfigReader {
         root.get("services")
                 .forEach(service -> services.addAll(withStandby((ObjectNode) service, keys)));
         root.set("services", services);
+        root.set("publish", toRules(root.get("publish")));
+    }
+
+    /**
+     * Converts the publish rules to the form of {@link PublishRule}. A rule is named after its
+     * frontend and tag instead of its position, so that adding a rule does not rename backends.
+     */
+    private static ArrayNode toRules(JsonNode entries) {
+        ArrayNode rules = MAPPER.createArrayNode();
+        Set<String> names = new HashSet<>();
+        for (JsonNode entry : entries) {
+            String tag = entry.get("tag").textValue().replaceAll("[^\\w.-]", "_");
+            String base = entry.get("frontend").textValue() + ":" + tag;
+            String name = base;
+            for (int number = 2; !names.add(name); number++) {
+                name = base + "." + number;
+            }
+            ObjectNode rule = rules.addObject().put("name", name);
+            for (String key : List.of("tag", "frontend", "host", "path")) {
+                rule.set(key, ((ObjectNode) entry).remove(key));
+            }
+            rule.set("settings", entry);
+        }
+        return rules;
     }
 
     /**
@@ -191,7 +215,7 @@ public final class ConfigReader {
      * @param keys the keys of the configured services. Any other {@code backup} value is treated as
      *     the name of a datacenter.
      */
-    public static List<ServiceConfig> services(ObjectNode service, Set<String> keys) {
+    static List<ServiceConfig> services(ObjectNode service, Set<String> keys) {
         return List.of(MAPPER.convertValue(withStandby(service, keys), ServiceConfig[].class));
     }
 
@@ -288,28 +312,7 @@ public final class ConfigReader {
             }
         }
         for (int i = 0; i < config.publish().size(); i++) {
-            ObjectNode rule = config.publish().get(i);
-            String path = "publish[" + i + "]";
-            String frontend = rule.get("frontend").textValue();
-            if (!frontendKeys.contains(frontend)) {
-                document.addError(
-                        path + ".frontend", "\"" + frontend + "\" is not defined under frontends");
-            }
-            if (!(rule.get("host").textValue() + rule.get("path").textValue()).contains("{name}")) {
-                document.addError(
-                        path + ".host",
-                        "expected {name} in host or path, as in \"{name}.example.org\" or \"/api/{name}\"");
-            }
-            validateSplit(
-                    path,
-                    List.of(
-                            MAPPER.convertValue(
-                                    rule.deepCopy().withArray("split"), Subset[].class)));
-            checkUnique(
-                    owners,
-                    path,
-                    "in frontend " + frontend + ", tag",
-                    List.of(rule.get("tag").textValue()));
+            checkRule("publish[" + i + "]", config.publish().get(i), frontendKeys, owners);
         }
         if (config.haproxy().template() != null) {
             Set<String> undefined = config.haproxy().template().serviceDirectives().keySet();
@@ -319,6 +322,26 @@ public final class ConfigReader {
                             "services." + LogSanitizer.of(key),
                             "the template refers to this service, but it is not defined"));
         }
+    }
+
+    private void checkRule(
+            String path, PublishRule rule, Set<String> frontendKeys, Map<String, String> owners) {
+        if (!frontendKeys.contains(rule.frontend())) {
+            document.addError(
+                    path + ".frontend",
+                    "\"" + rule.frontend() + "\" is not defined under frontends");
+        }
+        if (!(rule.host() + rule.path()).contains(PublishRule.PLACEHOLDER)) {
+            document.addError(
+                    path + ".host",
+                    "expected {name} in host or path, as in \"{name}.example.org\" or \"/api/{name}\"");
+        }
+        validateSplit(path, rule.services("name", Set.of()).getFirst().split());
+        checkUnique(
+                owners,
+                path,
+                "in frontend %s with tag \"%s\", route".formatted(rule.frontend(), rule.tag()),
+                rule.route(PublishRule.PLACEHOLDER).keys());
     }
 
     private void validateSplit(String path, List<Subset> split) {

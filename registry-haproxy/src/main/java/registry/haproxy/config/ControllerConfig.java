@@ -1,7 +1,6 @@
 package registry.haproxy.config;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Path;
@@ -24,7 +23,6 @@ import registry.common.tls.TlsFiles;
  * its key is absent and has no default.
  *
  * @param file the name of the configuration file, without its directory
- * @param publish the publish rules in JSON form, with defaults applied
  * @param unpublishedServices the services that match a publish rule but cannot be published, each
  *     as {@code name: reason}
  */
@@ -38,7 +36,7 @@ public record ControllerConfig(
         @Nullable InetSocketAddress listen,
         HaproxyConfig haproxy,
         List<FrontendConfig> frontends,
-        List<ObjectNode> publish,
+        List<PublishRule> publish,
         List<ServiceConfig> services,
         List<String> unpublishedServices) {
 

@@ -1,19 +1,17 @@
 package registry.haproxy.reconcile;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
+import com.fasterxml.jackson.core.type.TypeReference;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -22,23 +20,23 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.CatalogService;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
 import registry.common.task.Clock;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
-import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
-import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
+import registry.haproxy.config.PublishRule;
 import registry.haproxy.render.ConfigFile;
 
 /**
- * A watch on the catalog that adds a backend and a route for each service whose tags match a {@code
- * publish} rule. The route is derived only from the service name, because ACLs protect service
- * names but not tags or metadata.
+ * A watch on the catalog that adds a backend and a route for each {@code publish} rule and each
+ * service that has the rule's tag. The route is derived only from the service name, because ACLs
+ * protect service names but not tags or metadata.
  */
 public final class PublishedServices implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(PublishedServices.class);
@@ -62,21 +60,34 @@ public final class PublishedServices implements Runnable {
      */
     private static final long CHANGE_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
+    /**
+     * A service that has the tag of a publish rule.
+     *
+     * @param rule the {@linkplain PublishRule#name name} of the rule
+     */
+    public record Match(String rule, String service) {}
+
     private final DesiredState desired;
     private final Supplier<List<RegistryClient>> agents;
     private final Consumer<ControllerConfig> onChange;
 
     /**
-     * The tags of each service that matches a publish rule, by service name. The map keeps
-     * insertion order. If a rule gives two services the same host name, the service that was added
-     * first keeps it.
+     * The matches to publish, oldest first. If a rule gives two services the same route, the older
+     * one keeps it.
      */
     @GuardedBy("this")
-    private final Map<String, Set<String>> listed = new LinkedHashMap<>();
+    private final Set<Match> listed = new LinkedHashSet<>();
 
-    /** The {@code haproxy -c} error for each service that HAProxy rejected, by service name. */
+    /** The {@code haproxy -c} error for each backend that HAProxy rejected. */
     @GuardedBy("this")
-    private final Map<String, String> rejected = new HashMap<>();
+    private final Map<Match, String> rejected = new HashMap<>();
+
+    /**
+     * The tags of the services that matched a rule in the last response. With them, a reload that
+     * changes a rule's tag does not have to wait for the next response.
+     */
+    @GuardedBy("this")
+    private final Map<String, List<String>> tags = new LinkedHashMap<>();
 
     private volatile ControllerConfig baseConfig;
 
@@ -105,11 +116,11 @@ public final class PublishedServices implements Runnable {
         this.agents = agents;
         this.onChange = onChange;
         for (String key : desired.keys()) {
-            String name = key.substring(key.indexOf(':') + 1);
-            for (ObjectNode rule : baseConfig.publish()) {
-                ServiceConfig service = services(rule, name, Set.of()).getFirst();
-                if (service.key().equals(key) && desired.view(service).isKnown()) {
-                    listed.put(name, Set.of(text(rule, "tag")));
+            String name = key.substring(key.lastIndexOf(':') + 1);
+            for (PublishRule rule : baseConfig.publish()) {
+                if (rule.backend(name).equals(key)
+                        && desired.view(rule.services(name, Set.of()).getFirst()).isKnown()) {
+                    listed.add(new Match(rule.name(), name));
                 }
             }
         }
@@ -141,6 +152,7 @@ public final class PublishedServices implements Runnable {
         baseConfig = next;
         notifyAll();
         rejected.clear();
+        listed.addAll(matches(tags));
         serve(validatedConfig());
     }
 
@@ -183,8 +195,9 @@ public final class PublishedServices implements Runnable {
                 throw new IOException("status " + response.status() + ": " + response.text());
             }
             index = response.index().orElse(0);
-            applyServiceList(
-                    oldestFirst(all.get(agentIndex % all.size()), Json.tree(response.body())));
+            Map<String, List<String>> services =
+                    Json.mapper().readValue(response.body(), new TypeReference<>() {});
+            applyServiceList(oldestFirst(all.get(agentIndex % all.size()), services));
             return true;
         } catch (IOException | UncheckedIOException e) {
             if (!failing) {
@@ -200,33 +213,35 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Reorders the services if there are more than {@code MAX_SERVICES}, so that new services
-     * cannot displace existing ones. A service is new if it matches a publish rule but is not yet
-     * in the {@code listed} map. New services are moved to the end and sorted from oldest to
-     * newest.
+     * Reorders the services if there are more than {@code MAX_SERVICES}, so that every controller
+     * publishes the same ones. Services with a match that is not yet {@code listed} are moved to
+     * the end and sorted from oldest to newest.
      */
-    private JsonNode oldestFirst(RegistryClient client, JsonNode services)
+    private Map<String, List<String>> oldestFirst(
+            RegistryClient client, Map<String, List<String>> services)
             throws IOException, InterruptedException {
         if (services.size() <= MAX_SERVICES) {
             return services;
         }
         Map<String, Long> createIndexes = new HashMap<>();
-        for (Map.Entry<String, JsonNode> service : services.properties()) {
-            String name = service.getKey();
-            if (isPublished(tags(service.getValue())) && !isListed(name)) {
-                String path = UrlQuery.path("/v1/catalog/service/", name);
-                Json.tree(client.get(path, REQUEST_TIMEOUT).body())
-                        .forEach(instance ->
-                                createIndexes.merge(
-                                        name, instance.path("CreateIndex").asLong(), Math::min));
+        for (Match match : matches(services)) {
+            String name = match.service();
+            if (!isListed(match) && !createIndexes.containsKey(name)) {
+                byte[] body =
+                        client.get(UrlQuery.path("/v1/catalog/service/", name), REQUEST_TIMEOUT)
+                                .body();
+                for (CatalogService instance :
+                        Json.mapper().readValue(body, CatalogService[].class)) {
+                    createIndexes.merge(name, instance.createIndex(), Math::min);
+                }
             }
         }
-        ObjectNode sorted = Json.mapper().createObjectNode();
-        services.properties().stream()
+        Map<String, List<String>> sorted = new LinkedHashMap<>();
+        services.entrySet().stream()
                 .sorted(
                         Comparator.comparing(
                                 entry -> createIndexes.getOrDefault(entry.getKey(), 0L)))
-                .forEach(entry -> sorted.set(entry.getKey(), entry.getValue()));
+                .forEach(entry -> sorted.put(entry.getKey(), entry.getValue()));
         return sorted;
     }
 
@@ -234,16 +249,21 @@ public final class PublishedServices implements Runnable {
         return effectiveConfig;
     }
 
-    private synchronized boolean isListed(String name) {
-        return listed.containsKey(name);
+    private synchronized boolean isListed(Match match) {
+        return listed.contains(match);
     }
 
-    private boolean isPublished(Set<String> tags) {
-        return baseConfig.publish().stream().anyMatch(rule -> tags.contains(text(rule, "tag")));
-    }
-
-    private static Set<String> tags(JsonNode list) {
-        return list.valueStream().map(JsonNode::asText).collect(Collectors.toSet());
+    /** Returns the matches in the order of {@code services}, which maps each name to its tags. */
+    private Set<Match> matches(Map<String, List<String>> services) {
+        Set<Match> matches = new LinkedHashSet<>();
+        services.forEach((name, serviceTags) -> {
+            for (PublishRule rule : baseConfig.publish()) {
+                if (serviceTags != null && serviceTags.contains(rule.tag())) {
+                    matches.add(new Match(rule.name(), name));
+                }
+            }
+        });
+        return matches;
     }
 
     /**
@@ -253,24 +273,20 @@ public final class PublishedServices implements Runnable {
      * could not be published.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
-    synchronized void applyServiceList(JsonNode services) {
-        Map<String, Set<String>> current = new LinkedHashMap<>();
-        for (Map.Entry<String, JsonNode> service : services.properties()) {
-            Set<String> tags = tags(service.getValue());
-            if (isPublished(tags)) {
-                current.put(service.getKey(), tags);
-            }
-        }
+    synchronized void applyServiceList(Map<String, List<String>> services) {
+        Set<Match> current = matches(services);
+        tags.clear();
+        current.forEach(match ->
+                tags.put(match.service(), services.getOrDefault(match.service(), List.of())));
         // Ignore an update that only removes services, so that a deregistration does not cause a
         // reload. The unused backends are removed with the next update that is applied. Do not
         // ignore the update while some services could not be published, because the removal may
         // make room for them.
-        if (listed.entrySet().containsAll(current.entrySet())
-                && effectiveConfig.unpublishedServices().isEmpty()) {
+        if (listed.containsAll(current) && effectiveConfig.unpublishedServices().isEmpty()) {
             return;
         }
-        listed.keySet().removeIf(name -> !current.containsKey(name) && !hasInstances(name));
-        listed.putAll(current);
+        listed.removeIf(match -> !current.contains(match) && !hasInstances(match));
+        listed.addAll(current);
         if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
             rateLimitDebtUntil =
                     Math.max(rateLimitDebtUntil, Clock.SYSTEM.nanos()) + CHANGE_INTERVAL_NANOS;
@@ -296,10 +312,16 @@ public final class PublishedServices implements Runnable {
      * includes stale instances, which the controller keeps if the registry loses its data.
      */
     @GuardedBy("this")
-    private boolean hasInstances(String name) {
+    private boolean hasInstances(Match match) {
         return effectiveConfig.services().stream()
-                .filter(service -> service.key().endsWith(":" + name))
+                .filter(service -> isBackendOf(match, service))
                 .anyMatch(service -> !desired.view(service).instances().isEmpty());
+    }
+
+    /** Returns whether a backend is that of the match, or that of its backup datacenter. */
+    private static boolean isBackendOf(Match match, ServiceConfig service) {
+        return service.service().equals(match.service())
+                && service.key().startsWith(match.rule() + ":" + match.service());
     }
 
     /**
@@ -318,8 +340,12 @@ public final class PublishedServices implements Runnable {
         }
         for (ServiceConfig service : next.services()) {
             String key = service.key();
-            if (key.contains(":") && error.matches("(?s)(.*[^\\w:.-])?" + key + "([^\\w:.-].*)?")) {
-                rejected.put(service.service(), error);
+            if (error.matches("(?s)(.*[^\\w:.-])?" + Pattern.quote(key) + "([^\\w:.-].*)?")) {
+                for (Match match : listed) {
+                    if (isBackendOf(match, service)) {
+                        rejected.put(match, error);
+                    }
+                }
             }
         }
         return rejected.size() > before;
@@ -340,121 +366,50 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns the configuration, extended with the catalog services that match a publish rule. A
-     * service is skipped if it cannot be published, for example because its host name is already in
-     * use.
+     * Returns the configuration, extended with a backend and a route for each match. The rules
+     * affect each other only if they create an identical route, which goes to the first rule. A
+     * match that cannot be published is listed in {@link ControllerConfig#unpublishedServices}.
      *
-     * @param listed the tags of each service in the catalog, by name
-     * @param rejected the validation errors of the services that must not be added, by name
+     * @param listed the matches, oldest first
+     * @param rejected the validation errors of the matches that must not be added
      */
     public static ControllerConfig withPublished(
-            ControllerConfig baseConfig,
-            Map<String, Set<String>> listed,
-            Map<String, String> rejected) {
+            ControllerConfig baseConfig, Collection<Match> listed, Map<Match, String> rejected) {
         List<ServiceConfig> services = new ArrayList<>(baseConfig.services());
         Set<String> keys = services.stream().map(ServiceConfig::key).collect(Collectors.toSet());
-        Map<String, ServiceConfig> owners = new HashMap<>();
-        Set<String> published = new HashSet<>();
-        baseConfig.services().forEach(service -> claimRoutes(owners, service));
-        List<String> unpublishedServices = new ArrayList<>();
-        for (ObjectNode rule : baseConfig.publish()) {
+        var owners = new RouteOwners(baseConfig.services());
+        Set<String> errors = new LinkedHashSet<>();
+        for (PublishRule rule : baseConfig.publish()) {
             int publishedCount = 0;
-            for (Map.Entry<String, Set<String>> entry : listed.entrySet()) {
-                String name = entry.getKey();
-                String key = text(rule, "frontend") + ":" + name;
-                if (!entry.getValue().contains(text(rule, "tag")) || published.contains(key)) {
+            for (Match match : listed) {
+                String name = match.service();
+                if (!match.rule().equals(rule.name()) || owners.isOverridden(rule, name)) {
                     continue;
                 }
-                // A host name that is built from the service's name belongs to one service.
-                boolean claimsHost = text(rule, "host").contains("{name}");
-                Route route = route(rule, name);
-                ServiceConfig owner =
-                        owners.get(
-                                route.frontend()
-                                        + " "
-                                        + (claimsHost ? route.hosts() : route.keys()).getFirst());
-                if (owner != null && owner.service().equals(name)) {
-                    // An entry under "services" overrides the rule.
-                    continue;
-                }
-                String error = rejected.get(name);
+                ServiceConfig owner = owners.conflicting(rule, name);
+                String error = rejected.get(match);
                 if (!DNS_LABEL.matcher(name).matches()) {
                     error = "name is not a valid DNS label";
                 } else if (owner != null) {
                     error =
-                            (claimsHost ? "host name" : "path")
+                            (rule.hasHostPerService() ? "host name" : "path")
                                     + " is already used by "
                                     + owner.key();
                 } else if (publishedCount >= MAX_SERVICES) {
                     error =
-                            "the publish rule for the tag "
-                                    + text(rule, "tag")
-                                    + " has reached its limit of "
-                                    + MAX_SERVICES
-                                    + " services";
+                            "the publish rule for the tag %s has reached its limit of %d services"
+                                    .formatted(rule.tag(), MAX_SERVICES);
                 }
                 if (error == null) {
-                    List<ServiceConfig> added = services(rule, name, keys);
-                    claimRoutes(owners, added.getFirst());
+                    List<ServiceConfig> added = rule.services(name, keys);
+                    owners.addPublished(added.getFirst());
                     services.addAll(added);
-                    published.add(key);
                     publishedCount++;
-                } else if (unpublishedServices.size() < MAX_REPORTED_ERRORS) {
-                    unpublishedServices.add(LogSanitizer.of(name) + ": " + error);
+                } else if (errors.size() < MAX_REPORTED_ERRORS) {
+                    errors.add(LogSanitizer.of(name) + ": " + error);
                 }
             }
         }
-        return baseConfig.with(services, unpublishedServices);
-    }
-
-    private static void claimRoutes(Map<String, ServiceConfig> owners, ServiceConfig service) {
-        for (Route route : service.routes()) {
-            route.hosts()
-                    .forEach(host ->
-                            owners.put(
-                                    route.frontend() + " " + host.toLowerCase(Locale.ROOT),
-                                    service));
-            route.keys().forEach(key -> owners.put(route.frontend() + " " + key, service));
-        }
-    }
-
-    private static String text(ObjectNode rule, String key) {
-        return rule.path(key).asText();
-    }
-
-    private static Route route(ObjectNode rule, String name) {
-        return new Route(
-                text(rule, "frontend"),
-                List.of(text(rule, "host").replace("{name}", name).toLowerCase(Locale.ROOT)),
-                List.of(text(rule, "path").replace("{name}", name)));
-    }
-
-    /**
-     * Returns the service that a rule generates for {@code name}, followed by the service for its
-     * backup datacenter, if any. Their keys contain a colon, so they cannot collide with configured
-     * keys.
-     */
-    private static List<ServiceConfig> services(ObjectNode rule, String name, Set<String> keys) {
-        String frontend = text(rule, "frontend");
-        Route route = route(rule, name);
-        String host = route.hosts().getFirst();
-        ObjectNode service = rule.deepCopy().put("key", frontend + ":" + name).put("service", name);
-        service.putObject("route")
-                .put("frontend", frontend)
-                .put("hosts", host)
-                .put("paths", route.paths().getFirst());
-        service.withObject("/check")
-                .putIfAbsent("host", TextNode.valueOf(host.equals("*") ? name : host));
-        JsonNode tags = rule.path("tags");
-        service.putArray("tags")
-                .add(text(rule, "tag"))
-                .addAll(tags.isTextual() ? List.of(tags) : tags.valueStream().toList());
-        // Service lookups ignore case, but ACLs do not. Require an exact match, so that a client
-        // with permission to register "Shop" cannot receive the traffic of "shop".
-        String nameFilter = "Service.Service == `" + name + "`";
-        String ruleFilter = rule.has("filter") ? "(" + text(rule, "filter") + ") and " : "";
-        service.put("filter", ruleFilter + nameFilter);
-        return ConfigReader.services(
-                service.without(List.of("tag", "host", "path", "frontend")), keys);
+        return baseConfig.with(services, List.copyOf(errors));
     }
 }

@@ -98,7 +98,7 @@ class ConfigReaderTest {
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', slots: 0}]} | publish[0].slots: expected a number from 1 to 4096, found 0
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: g, host: '{name}.org'}]} | publish[0].frontend: "g" is not defined under frontends
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', bind: ':1'}]} | publish[0].bind: unknown key; valid keys are backend, backup, balance, check
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org'}, {tag: t, frontend: f, host: '{name}.com'}]} | publish[1]: in frontend f, tag "t" is already used by publish[0]
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org'}, {tag: t, frontend: f, host: '{name}.ORG'}]} | publish[1]: in frontend f with tag "t", route "{name}.org/" is already used by publish[0]
                     services: {web: {bind: ':80', filter: ''}}     | services.web.filter: expected a filter like '"canary" not in Service.Tags', found ""
                     services: {a: {bind: ':80', backup: b}, b: {backup: c}, c: {backup: b}} | services.a.backup: backup services form a cycle that includes
                     services: {a: {bind: ':80', backup: a}}        | services.a.backup: backup services form a cycle that includes a

@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,7 @@ import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.reconcile.PublishedServices.Match;
 
 @Tag("verify")
 class PublishedServicesTest {
@@ -40,18 +42,21 @@ class PublishedServicesTest {
     private PublishedServices published;
     private List<RegistryClient> agents = List.of();
 
+    private ControllerConfig config(String tag) {
+        return ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                """
+                data_dir: data
+                haproxy: {config: haproxy.cfg, socket: ha.sock, binary: %s, defaults: ["backend web:public:taken"]}
+                frontends: {web: {bind: "127.0.0.1:80"}}
+                publish: [{tag: %s, frontend: web, host: "{name}.org"}, {tag: staging, frontend: web, host: "{name}.test"}]
+                """
+                        .formatted(RealHaproxy.binary(), tag));
+    }
+
     @BeforeEach
     void setUp() {
-        served =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        """
-                        data_dir: data
-                        haproxy: {config: haproxy.cfg, socket: ha.sock, binary: %s, defaults: ["backend web:taken"]}
-                        frontends: {web: {bind: "127.0.0.1:80"}}
-                        publish: [{tag: public, frontend: web, host: "{name}.org"}]
-                        """
-                                .formatted(RealHaproxy.binary()));
+        served = config("public");
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
         published = new PublishedServices(served, desired, () -> agents, config -> served = config);
     }
@@ -62,25 +67,50 @@ class PublishedServicesTest {
             services.put(name, List.of("public", "x"));
         }
         services.put("other", List.of("x"));
-        published.applyServiceList(Json.tree(Json.write(services)));
+        return list(services);
+    }
+
+    private List<String> list(Map<String, List<String>> services) {
+        published.applyServiceList(services);
         return served.services().stream().map(ServiceConfig::key).toList();
     }
 
     @Test
     void keepsDeregisteredServiceUntilAnotherIsPublished() {
         assertThat(list()).isEmpty();
-        assertThat(list("b")).containsExactly("web:b");
-        assertThat(list()).containsExactly("web:b");
-        assertThat(list("a")).containsExactly("web:a");
+        assertThat(list("b")).containsExactly("web:public:b");
+        assertThat(list()).containsExactly("web:public:b");
+        assertThat(list("a")).containsExactly("web:public:a");
         var server = new DesiredServer(new Endpoint(InetAddress.ofLiteral("::1"), 1), 1, false, "");
         desired.applyResponse(
                 served.services().getFirst(),
                 new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         // The catalog no longer lists "a", but HAProxy still serves its instances.
-        assertThat(list("A")).containsExactly("web:a");
+        assertThat(list("A")).containsExactly("web:public:a");
         assertThat(served.unpublishedServices())
-                .containsExactly("A: host name is already used by web:a");
+                .containsExactly("A: host name is already used by web:public:a");
+    }
+
+    @Test
+    void backendThatHaproxyRejectsDoesNotAffectAnotherRule() {
+        assertThat(list(Map.of("taken", List.of("public", "staging"))))
+                .containsExactly("web:staging:taken");
+    }
+
+    @Test
+    void losingOneOfTwoTagsCausesNoReload() {
+        list(Map.of("shop", List.of("public", "staging")));
+        ControllerConfig before = served;
+        list(Map.of("shop", List.of("staging", "v2")));
+        assertThat(served).isSameAs(before);
+    }
+
+    @Test
+    void reloadAppliesChangedTagWithoutAnotherResponse() {
+        list("shop");
+        published.updateConfig(config("x"));
+        assertThat(served.services()).map(ServiceConfig::key).containsExactly("web:x:shop");
     }
 
     /**
@@ -89,19 +119,19 @@ class PublishedServicesTest {
      */
     @Test
     void oversizedServiceNameDoesNotBlockOtherServices() {
-        assertThat(list("a".repeat(60_000), "shop")).containsExactly("web:shop");
+        assertThat(list("a".repeat(60_000), "shop")).containsExactly("web:public:shop");
     }
 
     @Test
     void rejectedServiceDoesNotBlockOtherServices() {
         assertThat(list("a", "b", "s", "taken", "z"))
-                .containsExactly("web:a", "web:b", "web:s", "web:z");
+                .containsExactly("web:public:a", "web:public:b", "web:public:s", "web:public:z");
         assertThat(served.unpublishedServices())
                 .singleElement()
                 .asString()
                 .startsWith("taken: haproxy -c: ")
-                .contains("web:taken");
-        assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:n");
+                .contains("web:public:taken");
+        assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:public:n");
         // Reloading the configuration retries the service, which is rejected again.
         published.updateConfig(served.with(List.of(), List.of()));
         assertThat(served.services()).hasSize(5);
@@ -192,7 +222,16 @@ class PublishedServicesTest {
                           - {tag: public, frontend: web, host: "{name}.example.org", drain: 5m, tags: eu, backup: dc2, filter: a is empty}
                           - {tag: static, frontend: web, host: "{name}-static.example.org", backup: shop}
                         """);
-        return PublishedServices.withPublished(baseConfig, listed, Map.of("bad", "no"));
+        return withPublished(baseConfig, listed);
+    }
+
+    private static ControllerConfig withPublished(
+            ControllerConfig baseConfig, Map<String, Set<String>> listed) {
+        List<Match> matches = new ArrayList<>();
+        listed.forEach(
+                (name, tags) -> tags.forEach(tag -> matches.add(new Match("web:" + tag, name))));
+        return PublishedServices.withPublished(
+                baseConfig, matches, Map.of(new Match("web:public", "bad"), "no"));
     }
 
     private static List<String> keys(ControllerConfig config) {
@@ -207,7 +246,7 @@ class PublishedServicesTest {
         List<ServiceConfig> services =
                 withPublished(Map.of("shop", Set.of("public", "x"))).services();
         ServiceConfig shop = services.get(1);
-        assertThat(shop.key()).isEqualTo("web:shop");
+        assertThat(shop.key()).isEqualTo("web:public:shop");
         assertThat(shop.routes().getFirst().keys()).containsExactly("shop.example.org/");
         assertThat(shop.drain()).hasMinutes(5);
         assertThat(shop.balance()).isEqualTo("roundrobin");
@@ -216,7 +255,9 @@ class PublishedServicesTest {
         // to register "SHOP" cannot receive the traffic of "shop".
         assertThat(shop.filter()).isEqualTo("(a is empty) and Service.Service == `shop`");
         assertThat(shop.tags()).containsExactly("public", "eu");
-        assertThat(services.get(2).key()).isEqualTo("web:shop:dc2").isEqualTo(shop.standby());
+        assertThat(services.get(2).key())
+                .isEqualTo("web:public:shop:dc2")
+                .isEqualTo(shop.standby());
         assertThat(services.get(2).datacenter()).isEqualTo("dc2");
         assertThat(services).hasSize(3);
     }
@@ -230,13 +271,19 @@ class PublishedServicesTest {
         listed.put("a", Set.of("static"));
         listed.put("both", Set.of("public", "static"));
         ControllerConfig config = withPublished(listed);
-        assertThat(keys(config)).containsExactly("shop", "web:Blog", "web:a-static", "web:both");
+        assertThat(keys(config))
+                .containsExactly(
+                        "shop",
+                        "web:public:Blog",
+                        "web:public:a-static",
+                        "web:public:both",
+                        "web:static:both");
         assertThat(config.unpublishedServices())
                 .containsExactly(
-                        "blog: host name is already used by web:Blog",
+                        "blog: host name is already used by web:public:Blog",
                         "own: host name is already used by shop",
                         "bad: no",
-                        "a: host name is already used by web:a-static");
+                        "a: host name is already used by web:public:a-static");
     }
 
     @Test
@@ -252,9 +299,8 @@ class PublishedServicesTest {
                         """);
         Set<String> tags = Set.of("api");
         ControllerConfig config =
-                PublishedServices.withPublished(
-                        baseConfig, Map.of("crm", tags, "admin", tags, "users", tags), Map.of());
-        assertThat(keys(config)).containsExactly("crm", "web:users");
+                withPublished(baseConfig, Map.of("crm", tags, "admin", tags, "users", tags));
+        assertThat(keys(config)).containsExactly("crm", "web:api:users");
         assertThat(config.services().getLast().routes().getFirst().keys())
                 .containsExactly("*/api/users/");
         assertThat(config.unpublishedServices())
@@ -282,7 +328,7 @@ class PublishedServicesTest {
             listed.put("n" + number, Set.of("static"));
         }
         ControllerConfig config = withPublished(listed);
-        assertThat(keys(config)).hasSize(1 + 1000).contains("web:n999");
+        assertThat(keys(config)).hasSize(1 + 1000).contains("web:static:n999");
         assertThat(config.unpublishedServices())
                 .hasSize(20)
                 .startsWith("a b: name is not a valid DNS label")

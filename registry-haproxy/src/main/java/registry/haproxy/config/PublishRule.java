@@ -1,0 +1,71 @@
+package registry.haproxy.config;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import registry.haproxy.config.ControllerConfig.Route;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+
+/**
+ * A rule that creates a backend and a route for every service that has a tag.
+ *
+ * @param name the unique prefix of the rule's backends, such as {@code web:public}. It contains
+ *     exactly one colon, so the names of two rules' backends cannot collide.
+ * @param host the host name, in which {@code {name}} stands for the name of the service
+ * @param path the path prefix, with the same placeholder
+ * @param settings the keys that the rule shares with an entry in {@code services}
+ */
+public record PublishRule(
+        String name, String tag, String frontend, String host, String path, ObjectNode settings) {
+    static final String PLACEHOLDER = "{name}";
+
+    /** Returns the name of the backend that the rule creates for a service. */
+    public String backend(String service) {
+        return name + ":" + service;
+    }
+
+    public boolean hasHostPerService() {
+        return host.contains(PLACEHOLDER);
+    }
+
+    public boolean hasFilter() {
+        return settings.has("filter");
+    }
+
+    /** Returns the route for a service, which has one host and one path. */
+    public Route route(String service) {
+        return new Route(
+                frontend,
+                List.of(host.replace(PLACEHOLDER, service).toLowerCase(Locale.ROOT)),
+                List.of(path.replace(PLACEHOLDER, service)));
+    }
+
+    /**
+     * Returns the entry that the rule generates for a service, followed by the entry for its backup
+     * datacenter, if any. Their keys contain a colon, so they cannot collide with configured keys.
+     *
+     * @param keys the keys of the configured services. Any other {@code backup} value is treated as
+     *     the name of a datacenter.
+     */
+    public List<ServiceConfig> services(String service, Set<String> keys) {
+        Route route = route(service);
+        String routeHost = route.hosts().getFirst();
+        ObjectNode entry = settings.deepCopy().put("key", backend(service)).put("service", service);
+        entry.set("route", ConfigReader.MAPPER.valueToTree(route));
+        entry.withObject("/check")
+                .putIfAbsent("host", TextNode.valueOf(routeHost.equals("*") ? service : routeHost));
+        JsonNode tags = settings.path("tags");
+        entry.putArray("tags")
+                .add(tag)
+                .addAll(tags.isTextual() ? List.of(tags) : tags.valueStream().toList());
+        // Service lookups ignore case, but ACLs do not. Require an exact match, so that a client
+        // with permission to register "Shop" cannot receive the traffic of "shop".
+        String nameFilter = "Service.Service == `" + service + "`";
+        String ruleFilter = hasFilter() ? "(" + settings.get("filter").textValue() + ") and " : "";
+        entry.put("filter", ruleFilter + nameFilter);
+        return ConfigReader.services(entry, keys);
+    }
+}
