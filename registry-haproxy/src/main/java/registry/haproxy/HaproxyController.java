@@ -37,7 +37,7 @@ import registry.haproxy.status.StatusServer;
  * all components.
  */
 final class HaproxyController implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(HaproxyController.class);
+    private static final Logger log = LoggerFactory.getLogger(HaproxyController.class);
 
     private final ControllerConfig startupConfig;
     private final FileChannel lockFile;
@@ -48,7 +48,7 @@ final class HaproxyController implements AutoCloseable {
     private final @Nullable HaproxyProcess process;
     private final @Nullable StatusServer statusServer;
     private final SystemdNotifier notifier =
-            SystemdNotifier.ofThisProcess(warning -> LOG.warn("{}", warning));
+            SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
     private final StatusBoard board;
     private final ReportPublisher publisher;
     private volatile boolean failed;
@@ -150,7 +150,7 @@ final class HaproxyController implements AutoCloseable {
      */
     private void onCrash(Throwable error) {
         failed = true;
-        LOG.error("reconciler failed", error);
+        log.error("reconciler failed", error);
         if (process == null) {
             crashed.countDown();
         }
@@ -169,7 +169,7 @@ final class HaproxyController implements AutoCloseable {
         notifier.reloading();
         List<String> ignoredKeys = config.changedStartupKeys(startupConfig);
         if (!ignoredKeys.isEmpty()) {
-            LOG.warn(
+            log.warn(
                     "some configuration changes need a restart to take effect: keys={}",
                     ignoredKeys);
         }

@@ -14,21 +14,21 @@ import registry.haproxy.config.InvalidConfigException;
  * The {@code run} command, which runs the controller until the process receives a signal to stop.
  */
 final class RunCommand {
-    private static final Logger LOG = LoggerFactory.getLogger(RunCommand.class);
+    private static final Logger log = LoggerFactory.getLogger(RunCommand.class);
 
     private RunCommand() {}
 
     static int run(Flags flags) throws IOException, InterruptedException {
         var started = new CompletableFuture<HaproxyController>();
         onSignal("HUP", () -> reloadConfig(flags, started.join()));
-        onSignal("USR1", () -> LOG.info("status report: {}", started.join().report()));
+        onSignal("USR1", () -> log.info("status report: {}", started.join().report()));
         ControllerConfig config = HaproxyMain.readConfig(flags);
         var controller =
                 new HaproxyController(config, flags.isOn("exec"), ProcessBuilder.Redirect.INHERIT);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(() -> stop(controller)));
         controller.start();
         started.complete(controller);
-        LOG.info(
+        log.info(
                 "controller started: services={} agents={}",
                 config.services().size(),
                 config.agents());
@@ -42,7 +42,7 @@ final class RunCommand {
         try {
             SignalHandler.install(signal, action);
         } catch (ReflectiveOperationException e) {
-            LOG.warn(
+            log.warn(
                     "failed to install signal handler: signal={} error=\"{}\"",
                     signal,
                     e.toString());
@@ -52,9 +52,9 @@ final class RunCommand {
     private static void reloadConfig(Flags flags, HaproxyController controller) {
         try {
             controller.updateConfig(HaproxyMain.readConfig(flags));
-            LOG.info("reloaded configuration: path={}", HaproxyMain.configFile(flags));
+            log.info("reloaded configuration: path={}", HaproxyMain.configFile(flags));
         } catch (InvalidConfigException e) {
-            LOG.error(
+            log.error(
                     "failed to reload configuration, keeping the previous one: path={} errors:\n{}",
                     HaproxyMain.configFile(flags),
                     e.getMessage());
@@ -65,7 +65,7 @@ final class RunCommand {
         try {
             controller.close();
         } catch (IOException e) {
-            LOG.warn("failed to stop cleanly: error=\"{}\"", e.toString());
+            log.warn("failed to stop cleanly: error=\"{}\"", e.toString());
         }
         // Halt explicitly so that a requested stop exits with 0. Otherwise, the JVM would exit with
         // 128 plus the signal number.

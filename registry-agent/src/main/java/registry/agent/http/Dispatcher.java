@@ -34,7 +34,7 @@ import registry.rpc.RouteFlag;
  * converts exceptions to error responses, and records the request latency.
  */
 final class Dispatcher {
-    private static final Logger LOG = LoggerFactory.getLogger(Dispatcher.class);
+    private static final Logger log = LoggerFactory.getLogger(Dispatcher.class);
     private static final byte[] UNKNOWN_TOKEN = ErrorTexts.ACL_NOT_FOUND.getBytes(UTF_8);
     private final AgentConfig config;
     private final AclCache tokens;
@@ -95,12 +95,12 @@ final class Dispatcher {
             Thread.currentThread().interrupt();
             response = ApiResponse.text(500, "interrupted");
         } catch (IOException e) {
-            LOG.warn("request failed: path={} error={}", route.path(), e.toString());
+            log.warn("request failed: path={} error={}", route.path(), e.toString());
             response = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
         } catch (RuntimeException | Error e) {
             // Also catch Error, such as a failure to create a thread. Otherwise the client would
             // never get a response.
-            LOG.error("request failed: method={} path={}", route.method(), route.path(), e);
+            log.error("request failed: method={} path={}", route.method(), route.path(), e);
             response = ApiResponse.text(500, "Internal error, see the agent's log");
         }
         if (response.status() == 403
@@ -118,7 +118,7 @@ final class Dispatcher {
     private void logUnknownToken(Route route, @Nullable InetAddress client) {
         long count = unknownTokens.incrementAndGet();
         if (unknownTokenLog.allows("")) {
-            LOG.warn(
+            log.warn(
                     "rejected request with an unknown ACL token: address={} path={} "
                             + "unknown_token_requests_since_start={}",
                     client == null ? "" : client.getHostAddress(),

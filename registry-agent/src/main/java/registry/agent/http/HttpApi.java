@@ -53,7 +53,7 @@ import registry.rpc.ServerClient;
  * </ol>
  */
 public final class HttpApi implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(HttpApi.class);
+    private static final Logger log = LoggerFactory.getLogger(HttpApi.class);
 
     /** How long {@link #close} waits for streaming responses to end after it has canceled them. */
     private static final Duration STREAM_CLOSE_TIMEOUT = Duration.ofSeconds(1);
@@ -191,7 +191,7 @@ public final class HttpApi implements AutoCloseable {
         try {
             jetty.stop();
         } catch (Exception e) {
-            LOG.warn("failed to stop HTTP server: error={}", e.toString());
+            log.warn("failed to stop HTTP server: error={}", e.toString());
         }
         listeners.close();
         virtualThreads.shutdownNow();

@@ -19,7 +19,7 @@ import registry.rpc.ApiResponse;
  * a selector thread that serves many connections.
  */
 final class RootHandler extends Handler.Abstract {
-    private static final Logger LOG = LoggerFactory.getLogger(RootHandler.class);
+    private static final Logger log = LoggerFactory.getLogger(RootHandler.class);
 
     private final RequestRouter router;
     private final PerClientConnectionLimiter connections;
@@ -40,7 +40,7 @@ final class RootHandler extends Handler.Abstract {
      * operators find the client that made an unexpected change.
      */
     private static void logAccess(Request request, Routed routed) {
-        if (LOG.isDebugEnabled()) {
+        if (log.isDebugEnabled()) {
             String query = routed.request().query().without("token").encoded();
             // For ACL endpoints, log the route's path instead of the request path, because legacy
             // clients put the token secret in the request path.
@@ -48,7 +48,7 @@ final class RootHandler extends Handler.Abstract {
             Request.addCompletionListener(
                     request,
                     failure ->
-                            LOG.debug(
+                            log.debug(
                                     "request finished: method={} url={}{} from={}:{} latency={}",
                                     request.getMethod(),
                                     isAcl ? routed.route().path() : routed.request().path(),

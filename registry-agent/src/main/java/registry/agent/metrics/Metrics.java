@@ -23,7 +23,7 @@ import registry.common.task.Clock;
  * and gauges are read on demand. This class is thread-safe.
  */
 public final class Metrics {
-    private static final Logger LOG = LoggerFactory.getLogger(Metrics.class);
+    private static final Logger log = LoggerFactory.getLogger(Metrics.class);
 
     /** The length of a reporting interval, as in Consul. */
     static final long INTERVAL_MILLIS = 10_000;
@@ -191,9 +191,9 @@ public final class Metrics {
     public void log() {
         Report all = report();
         String time = "[" + all.timestamp() + "]";
-        all.gauges().forEach(gauge -> LOG.info("{}[G] {}", time, gauge.line()));
-        all.counters().forEach(counter -> LOG.info("{}[C] {}", time, counter.line()));
-        all.samples().forEach(sample -> LOG.info("{}[S] {}", time, sample.line()));
+        all.gauges().forEach(gauge -> log.info("{}[G] {}", time, gauge.line()));
+        all.counters().forEach(counter -> log.info("{}[C] {}", time, counter.line()));
+        all.samples().forEach(sample -> log.info("{}[S] {}", time, sample.line()));
     }
 
     /**

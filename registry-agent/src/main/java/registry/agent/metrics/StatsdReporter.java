@@ -26,7 +26,7 @@ import registry.common.task.Loop;
  * is not retried, so the metrics of that interval are lost.
  */
 public final class StatsdReporter implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(StatsdReporter.class);
+    private static final Logger log = LoggerFactory.getLogger(StatsdReporter.class);
 
     /** The UDP payload size that fits into one Ethernet frame. */
     private static final int MAX_PACKET_BYTES = 1_400;
@@ -58,7 +58,7 @@ public final class StatsdReporter implements AutoCloseable {
             failing = false;
         } catch (IOException | RuntimeException e) {
             if (!failing && !Thread.currentThread().isInterrupted()) {
-                LOG.warn(
+                log.warn(
                         "failed to send metrics, will try again at the next interval: error=\"{}\"",
                         e.toString());
             }

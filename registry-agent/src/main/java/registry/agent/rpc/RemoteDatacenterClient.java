@@ -25,7 +25,7 @@ import registry.rpc.transport.Transport;
  * considered unreachable, and requests fail fast until a server responds again.
  */
 final class RemoteDatacenterClient extends RpcClient {
-    private static final Logger LOG = LoggerFactory.getLogger(RemoteDatacenterClient.class);
+    private static final Logger log = LoggerFactory.getLogger(RemoteDatacenterClient.class);
     private static final long UNREACHABLE_TIMEOUT_NANOS =
             TimeUnit.MILLISECONDS.toNanos(LEADER_WAIT_TIMEOUT_MILLIS);
 
@@ -113,9 +113,9 @@ final class RemoteDatacenterClient extends RpcClient {
         if (wasUnreachable != isUnreachable()) {
             wasUnreachable = !wasUnreachable;
             if (wasUnreachable) {
-                LOG.warn("remote datacenter is unreachable: datacenter={}", datacenter);
+                log.warn("remote datacenter is unreachable: datacenter={}", datacenter);
             } else {
-                LOG.info("remote datacenter is reachable again: datacenter={}", datacenter);
+                log.info("remote datacenter is reachable again: datacenter={}", datacenter);
             }
         }
         if (anyResponsive
@@ -124,7 +124,7 @@ final class RemoteDatacenterClient extends RpcClient {
             serverListChecked = true;
             // Addresses are not learned behind NAT or over unauthenticated connections.
             if (servers().size() < peers().size()) {
-                LOG.warn(
+                log.warn(
                         "some servers of a remote datacenter have not been "
                                 + "discovered; list all servers of that datacenter in "
                                 + "retry_join_wan so that requests can fail over: "

@@ -50,7 +50,7 @@ import registry.rpc.transport.TransportTls;
  * <p>This class is thread-safe.
  */
 public final class WanDirectory implements Datacenters, AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(WanDirectory.class);
+    private static final Logger log = LoggerFactory.getLogger(WanDirectory.class);
     private static final long MAX_RECONNECT_DELAY_MILLIS = 2_000;
 
     /** The time after startup by which all running servers are expected to be discovered. */
@@ -161,7 +161,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             }
             return true;
         } catch (IOException e) {
-            LOG.warn(
+            log.warn(
                     "failed to resolve retry_join_wan address: name={} error={}",
                     name,
                     e.getMessage());
@@ -184,7 +184,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     private void onDiscovered(String address, String datacenter) {
         if (!datacenter.equals(datacenterByAddress.put(address, datacenter))) {
-            LOG.info(
+            log.info(
                     "discovered retry_join_wan server: address={} datacenter={}",
                     address,
                     datacenter);

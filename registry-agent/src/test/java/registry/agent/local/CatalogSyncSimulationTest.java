@@ -39,16 +39,16 @@ import registry.server.catalog.CatalogOp;
  */
 @Isolated
 class CatalogSyncSimulationTest {
-    private static final Logger LOG = (Logger) LoggerFactory.getLogger("registry.agent.local");
+    private static final Logger log = (Logger) LoggerFactory.getLogger("registry.agent.local");
 
     @BeforeEach
     void muteExpectedWarnings() {
-        LOG.setLevel(Level.ERROR);
+        log.setLevel(Level.ERROR);
     }
 
     @AfterEach
     void restoreLogLevel() {
-        LOG.setLevel(null);
+        log.setLevel(null);
     }
 
     @Test

@@ -30,7 +30,7 @@ import registry.haproxy.config.ControllerConfig.Subset;
  * unavailable. Thread-safe.
  */
 public final class DesiredState {
-    private static final Logger LOG = LoggerFactory.getLogger(DesiredState.class);
+    private static final Logger log = LoggerFactory.getLogger(DesiredState.class);
 
     private final Path file;
     private final Clock clock;
@@ -104,7 +104,7 @@ public final class DesiredState {
                 services.put(service.getKey(), CachedService.fromJson(service.getValue()));
             }
         } catch (IOException e) {
-            LOG.warn(
+            log.warn(
                     "failed to read cached instances, starting without them: path={} error=\"{}\"",
                     file,
                     e.toString());

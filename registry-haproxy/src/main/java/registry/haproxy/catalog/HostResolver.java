@@ -30,7 +30,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * by at most 500 ms. Thread-safe.
  */
 final class HostResolver implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(HostResolver.class);
+    private static final Logger log = LoggerFactory.getLogger(HostResolver.class);
 
     private static final Duration FIRST_LOOKUP_TIMEOUT = Duration.ofMillis(500);
     private static final int MAX_CONCURRENT_LOOKUPS = 8;
@@ -121,7 +121,7 @@ final class HostResolver implements AutoCloseable {
             after = before.afterAnswer(LOOKUP_THREADS.submit(() -> lookUp(name)).get());
         } catch (ExecutionException e) {
             if (!before.hasFailed()) {
-                LOG.warn(
+                log.warn(
                         "failed to resolve host name: service={} host={} last_addresses={} error=\"{}\"",
                         service.key(),
                         name,

@@ -28,7 +28,7 @@ import registry.haproxy.config.LogSanitizer;
  * all agents have failed it waits with exponential backoff and jitter.
  */
 final class ServiceWatch implements Runnable, AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(ServiceWatch.class);
+    private static final Logger log = LoggerFactory.getLogger(ServiceWatch.class);
     private static final Duration MIN_BACKOFF_DELAY = Duration.ofMillis(100);
     private static final Duration MAX_BACKOFF_DELAY = Duration.ofMillis(700);
     private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(1);
@@ -202,7 +202,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                             + "agent could not verify the token's permissions; grant service:read and node:read");
         }
         if (failures > 0) {
-            LOG.info("service query recovered: service={} agent={}", service.key(), client.agent());
+            log.info("service query recovered: service={} agent={}", service.key(), client.agent());
             failures = 0;
         }
         if (service.hostnames()) {
@@ -275,7 +275,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private void publish(HealthResponse health, long responseIndex) {
         if (health.instances().isEmpty() && !empty) {
             String path = CatalogWatches.path(service);
-            LOG.warn("no healthy, usable instances: service={} query={}", service.key(), path);
+            log.warn("no healthy, usable instances: service={} query={}", service.key(), path);
         }
         empty = health.instances().isEmpty();
         logNewlySkipped(health.skipped());
@@ -291,7 +291,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         Set<SkippedInstance> added = new LinkedHashSet<>(current);
         skipped.forEach(added::remove);
         for (SkippedInstance instance : added.stream().limit(MAX_LOGGED_SKIPS).toList()) {
-            LOG.warn(
+            log.warn(
                     "skipped instance: service={} instance={} reason=\"{}\"",
                     service.key(),
                     instance.name(),
@@ -299,7 +299,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         }
         if (added.size() > MAX_LOGGED_SKIPS) {
             int omitted = added.size() - MAX_LOGGED_SKIPS;
-            LOG.warn(
+            log.warn(
                     "skipped additional instances; run \"registry-haproxy status\" to list "
                             + "them: service={} count={}",
                     service.key(),
@@ -320,7 +320,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     private void handleFailure(RegistryClient client, String reason) throws InterruptedException {
         if (failures == 0) {
-            LOG.warn(
+            log.warn(
                     "service query failed, keeping last known instances: service={} "
                             + "agent={} error=\"{}\"",
                     service.key(),

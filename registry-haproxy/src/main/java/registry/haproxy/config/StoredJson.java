@@ -10,7 +10,7 @@ import registry.common.os.DurableFiles;
 
 /** Stores records in JSON files, with the same key names and formats as the configuration file. */
 public final class StoredJson {
-    private static final Logger LOG = LoggerFactory.getLogger(StoredJson.class);
+    private static final Logger log = LoggerFactory.getLogger(StoredJson.class);
 
     private StoredJson() {}
 
@@ -19,7 +19,7 @@ public final class StoredJson {
         try {
             return Files.exists(file) ? ConfigReader.MAPPER.readValue(file.toFile(), type) : null;
         } catch (IOException e) {
-            LOG.warn(
+            log.warn(
                     "ignoring unreadable file: path={} error=\"{}\"", file, DurableFiles.reason(e));
             return null;
         }

@@ -39,7 +39,7 @@ import registry.haproxy.render.ConfigFile;
  * protect service names but not tags or metadata.
  */
 public final class PublishedServices implements Runnable {
-    private static final Logger LOG = LoggerFactory.getLogger(PublishedServices.class);
+    private static final Logger log = LoggerFactory.getLogger(PublishedServices.class);
 
     /**
      * The maximum number of services for each publish rule. Each service needs one connection to
@@ -201,7 +201,7 @@ public final class PublishedServices implements Runnable {
             return true;
         } catch (IOException | UncheckedIOException e) {
             if (!failing) {
-                LOG.warn(
+                log.warn(
                         "failed to list services for the publish rules: agent={} error=\"{}\"",
                         all.get(agentIndex % all.size()).agent(),
                         LogSanitizer.of(String.valueOf(e.getMessage())));
@@ -360,7 +360,7 @@ public final class PublishedServices implements Runnable {
         }
         next.unpublishedServices().stream()
                 .filter(entry -> !effectiveConfig.unpublishedServices().contains(entry))
-                .forEach(entry -> LOG.warn("failed to publish service: error=\"{}\"", entry));
+                .forEach(entry -> log.warn("failed to publish service: error=\"{}\"", entry));
         effectiveConfig = next;
         onChange.accept(next);
     }

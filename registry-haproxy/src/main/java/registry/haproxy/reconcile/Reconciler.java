@@ -55,7 +55,7 @@ import registry.haproxy.status.StatusMonitor;
  * special handling. The public methods are thread-safe. All other state belongs to the loop.
  */
 public final class Reconciler implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
+    private static final Logger log = LoggerFactory.getLogger(Reconciler.class);
 
     private static final Duration PASS_INTERVAL = Duration.ofMillis(500);
 
@@ -235,7 +235,7 @@ public final class Reconciler implements AutoCloseable {
             problems.add(DurableFiles.explain(e));
         } catch (RuntimeException e) {
             if (changeLog.allows(e.toString())) {
-                LOG.error("reconciliation failed unexpectedly", e);
+                log.error("reconciliation failed unexpectedly", e);
             }
             problems.add(e.toString());
             isBusy = false;
@@ -304,7 +304,7 @@ public final class Reconciler implements AutoCloseable {
             case NONE -> {}
             case VALIDATE -> validator.validate(renderer.config(), plan.target());
             case RELOAD -> {
-                LOG.info(
+                log.info(
                         before.isLoading()
                                 ? "HAProxy reload did not take effect, retrying: config_version={}"
                                 : "reloading HAProxy: config_version={}",
@@ -320,13 +320,13 @@ public final class Reconciler implements AutoCloseable {
             }
         }
         if (reload.reloads() != before.reloads()) {
-            LOG.info(
+            log.info(
                     "reloaded HAProxy: config_version={}",
                     Objects.requireNonNull(reload.onDisk()).version());
         }
         ReloadState.Rejection rejection = reload.rejection();
         if (rejection != null && !rejection.equals(before.rejection())) {
-            LOG.error("failed to apply HAProxy configuration: error=\"{}\"", rejection.reason());
+            log.error("failed to apply HAProxy configuration: error=\"{}\"", rejection.reason());
         }
     }
 
@@ -339,7 +339,7 @@ public final class Reconciler implements AutoCloseable {
             if (error == null) {
                 changeCount++;
                 if (changeLog.allows(change.description())) {
-                    LOG.info("{}", change.description());
+                    log.info("{}", change.description());
                 }
                 continue;
             }
@@ -356,7 +356,7 @@ public final class Reconciler implements AutoCloseable {
 
     private void forceReload(String reason) {
         if (!reload.isReloadForced() && reload.running() != null) {
-            LOG.info("scheduled HAProxy reload: reason=\"{}\"", reason);
+            log.info("scheduled HAProxy reload: reason=\"{}\"", reason);
             reload = reload.forcingReload();
         }
     }

@@ -30,7 +30,7 @@ import registry.haproxy.runtime.Slot;
  * It writes in the background, so that a slow disk does not delay server changes. Thread-safe.
  */
 public final class ConfigWriter implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(ConfigWriter.class);
+    private static final Logger log = LoggerFactory.getLogger(ConfigWriter.class);
 
     // The interval between writes grows with their cost, so that large files do not occupy a core.
     private static final long MIN_INTERVAL_NANOS = Duration.ofMillis(100).toNanos();
@@ -204,7 +204,7 @@ public final class ConfigWriter implements AutoCloseable {
         try {
             flush();
         } catch (IOException e) {
-            LOG.warn(
+            log.warn(
                     "failed to write HAProxy configuration: error=\"{}\"", DurableFiles.explain(e));
         }
     }

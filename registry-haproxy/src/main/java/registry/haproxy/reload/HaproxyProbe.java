@@ -22,7 +22,7 @@ import registry.haproxy.runtime.Worker;
 
 /** The reconciler's access to HAProxy's processes. Not thread-safe. */
 public final class HaproxyProbe {
-    private static final Logger LOG = LoggerFactory.getLogger(HaproxyProbe.class);
+    private static final Logger log = LoggerFactory.getLogger(HaproxyProbe.class);
 
     /**
      * The timeout of the queries in every pass. The master does not respond while it loads a
@@ -133,7 +133,7 @@ public final class HaproxyProbe {
         try {
             processes = masterProbe == null ? null : masterProbe.processes();
         } catch (IOException e) {
-            LOG.debug("HAProxy master is not responding: error=\"{}\"", e.toString());
+            log.debug("HAProxy master is not responding: error=\"{}\"", e.toString());
         }
         if (processes != null || worker == null || masterProbe == null) {
             masterSilentSince = null;
@@ -168,7 +168,7 @@ public final class HaproxyProbe {
         try {
             Objects.requireNonNull(masterProbe).reload();
         } catch (IOException e) {
-            LOG.debug("failed to request a reload: error=\"{}\"", e.toString());
+            log.debug("failed to request a reload: error=\"{}\"", e.toString());
         }
     }
 

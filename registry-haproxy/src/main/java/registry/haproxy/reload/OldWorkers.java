@@ -37,7 +37,7 @@ import registry.haproxy.runtime.Worker;
  * use, and when connections to an instance must be closed. Only {@link #save} is thread-safe.
  */
 public final class OldWorkers {
-    private static final Logger LOG = LoggerFactory.getLogger(OldWorkers.class);
+    private static final Logger log = LoggerFactory.getLogger(OldWorkers.class);
 
     /**
      * Matches a row of {@code show sess} whose session has been assigned a server. The groups are
@@ -128,7 +128,7 @@ public final class OldWorkers {
             }
             due.values().forEach(entry -> entry.closedWorkerPid = worker.pid());
         } catch (IOException e) {
-            LOG.debug("failed to close connections in old workers: error=\"{}\"", e.toString());
+            log.debug("failed to close connections in old workers: error=\"{}\"", e.toString());
             return;
         }
         tracked.entrySet()
@@ -200,7 +200,7 @@ public final class OldWorkers {
         if (names.isEmpty()) {
             return;
         }
-        LOG.info("closing connections in old worker: pid={} servers={}", pid, names);
+        log.info("closing connections in old worker: pid={} servers={}", pid, names);
         for (MatchResult session : SESSION.matcher(worker.send("show sess")).results().toList()) {
             if (names.contains(session.group(2) + "/" + session.group(3))) {
                 worker.send("shutdown session " + session.group(1));

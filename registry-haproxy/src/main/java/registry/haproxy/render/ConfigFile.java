@@ -43,7 +43,7 @@ import registry.haproxy.runtime.WorkerApi;
  * <p>Not thread-safe.
  */
 public final class ConfigFile {
-    private static final Logger LOG = LoggerFactory.getLogger(ConfigFile.class);
+    private static final Logger log = LoggerFactory.getLogger(ConfigFile.class);
     private static final Duration VALIDATION_TIMEOUT = Duration.ofSeconds(20);
     private static final Pattern PREFIX =
             Pattern.compile("\\[[A-Z]+] .*?\\(\\d+\\) : (config : )?(parsing )?");
@@ -93,7 +93,7 @@ public final class ConfigFile {
     public void write(String text) throws IOException {
         if (written != null && Files.exists(path) && !text().equals(written)) {
             copyTo(withSuffix(".edited"));
-            LOG.warn(
+            log.warn(
                     "overwriting manual changes to HAProxy configuration: path={} backup={}",
                     path,
                     withSuffix(".edited"));
@@ -162,7 +162,7 @@ public final class ConfigFile {
             } catch (IOException e) {
                 // The binary may be missing because HAProxy runs in another container. In that
                 // case, the HAProxy master reports configuration errors when it reloads.
-                LOG.warn(
+                log.warn(
                         "failed to run haproxy.binary, skipping configuration validation: error=\"{}\"",
                         e.getMessage());
                 return null;
@@ -180,7 +180,7 @@ public final class ConfigFile {
             if (check.exitValue() == 0) {
                 messages("[WARNING]", output, candidate, lines)
                         .forEach(warning ->
-                                LOG.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
+                                log.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
                 return null;
             }
             return HaproxyVersion.ofBinary(haproxy.binary())
@@ -212,7 +212,7 @@ public final class ConfigFile {
                 }
             }
         } catch (IOException e) {
-            LOG.warn(
+            log.warn(
                     "failed to read the configuration files in haproxy.files: error=\"{}\"",
                     DurableFiles.explain(e));
         }
@@ -278,7 +278,7 @@ public final class ConfigFile {
                     .map(line -> line.split("=", 2))
                     .forEach(variable -> environment.put(variable[0], variable[1]));
         } catch (IOException e) {
-            LOG.debug("failed to read environment of running HAProxy: error=\"{}\"", e.toString());
+            log.debug("failed to read environment of running HAProxy: error=\"{}\"", e.toString());
         }
     }
 
@@ -310,7 +310,7 @@ public final class ConfigFile {
         Path original = withSuffix(".orig");
         if (!current.startsWith(ConfigRenderer.HEADER_PREFIX) && !Files.exists(original)) {
             copyTo(original);
-            LOG.info("saved original HAProxy configuration: path={} backup={}", path, original);
+            log.info("saved original HAProxy configuration: path={} backup={}", path, original);
         }
         copyTo(withSuffix(".good"));
     }

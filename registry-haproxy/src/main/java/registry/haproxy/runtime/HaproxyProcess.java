@@ -25,7 +25,7 @@ import registry.haproxy.config.ControllerConfig.HaproxyConfig;
  * reconciler thread; {@link #close} may be called from any thread.
  */
 public final class HaproxyProcess implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(HaproxyProcess.class);
+    private static final Logger log = LoggerFactory.getLogger(HaproxyProcess.class);
 
     /**
      * The minimum time between two starts of HAProxy. If HAProxy exits right after starting, an
@@ -80,7 +80,7 @@ public final class HaproxyProcess implements AutoCloseable {
         }
         if (running != null) {
             handle = null;
-            LOG.warn("HAProxy exited: pid={}", running.pid());
+            log.warn("HAProxy exited: pid={}", running.pid());
         }
         if (Clock.SYSTEM.nanos() - startedAt < MIN_RESTART_INTERVAL.toNanos()) {
             return;
@@ -89,7 +89,7 @@ public final class HaproxyProcess implements AutoCloseable {
         if (found.isPresent()) {
             handle = found.get();
             hasRun = true;
-            LOG.info("adopted running HAProxy: pid={}", found.get().pid());
+            log.info("adopted running HAProxy: pid={}", found.get().pid());
             return;
         }
         start();
@@ -110,7 +110,7 @@ public final class HaproxyProcess implements AutoCloseable {
         handle = process.toHandle();
         startedAt = Clock.SYSTEM.nanos();
         hasRun = true;
-        LOG.info(
+        log.info(
                 "started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());
     }
 

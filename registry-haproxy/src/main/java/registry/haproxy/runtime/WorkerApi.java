@@ -17,7 +17,7 @@ import registry.api.Session;
  * class is thread-safe.
  */
 public final class WorkerApi implements RuntimeApi {
-    private static final Logger LOG = LoggerFactory.getLogger(WorkerApi.class);
+    private static final Logger log = LoggerFactory.getLogger(WorkerApi.class);
     // This prefix makes the master relay a command to the current worker.
     private static final String WORKER_PREFIX = "@1 ";
 
@@ -54,7 +54,7 @@ public final class WorkerApi implements RuntimeApi {
             try {
                 return new UnixRuntimeApi(alternative).connect();
             } catch (ConnectException e) {
-                LOG.debug("ignoring stale socket: path={}", alternative);
+                log.debug("ignoring stale socket: path={}", alternative);
             }
         }
         return new UnixRuntimeApi(socket).connect();
@@ -78,7 +78,7 @@ public final class WorkerApi implements RuntimeApi {
                 throw e;
             }
             if (!usesMasterSocket) {
-                LOG.warn(
+                log.warn(
                         "failed to connect to worker socket, falling back to master socket: error=\"{}\"",
                         e.getMessage());
                 usesMasterSocket = true;

@@ -27,7 +27,7 @@ import registry.haproxy.config.LogSanitizer;
  * therefore shows that the controller has stopped reporting.
  */
 public final class ReportPublisher implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(ReportPublisher.class);
+    private static final Logger log = LoggerFactory.getLogger(ReportPublisher.class);
     private static final Duration PUBLISH_INTERVAL = Duration.ofSeconds(1);
     private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(3);
@@ -123,7 +123,7 @@ public final class ReportPublisher implements AutoCloseable {
             }
         }
         if (!failing) {
-            LOG.warn("failed to publish status report: error=\"{}\"", LogSanitizer.of(error));
+            log.warn("failed to publish status report: error=\"{}\"", LogSanitizer.of(error));
             failing = true;
         }
         return false;
@@ -260,7 +260,7 @@ public final class ReportPublisher implements AutoCloseable {
                 }
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {
-                LOG.debug(
+                log.debug(
                         "failed to withdraw status report, leaving its session to expire: error=\"{}\"",
                         e.toString());
             } catch (InterruptedException e) {

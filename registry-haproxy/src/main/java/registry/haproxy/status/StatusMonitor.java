@@ -33,7 +33,7 @@ import registry.haproxy.runtime.Statistics;
  * Thread-safe.
  */
 public final class StatusMonitor implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(StatusMonitor.class);
+    private static final Logger log = LoggerFactory.getLogger(StatusMonitor.class);
 
     private static final Duration INTERVAL = Duration.ofSeconds(1);
     private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofMinutes(1);
@@ -72,7 +72,7 @@ public final class StatusMonitor implements AutoCloseable {
         try {
             errorRates.restore(board.saved(), clock.nanos());
         } catch (IOException | UncheckedIOException | DateTimeException e) {
-            LOG.warn("failed to read the last status report: error=\"{}\"", e.getMessage());
+            log.warn("failed to read the last status report: error=\"{}\"", e.getMessage());
         }
     }
 
@@ -98,7 +98,7 @@ public final class StatusMonitor implements AutoCloseable {
                 outages.addAll(connectionProblems(session));
             } catch (IOException e) {
                 // The reconciler reports an HAProxy that keeps failing to respond.
-                LOG.debug("failed to query HAProxy: error=\"{}\"", e.toString());
+                log.debug("failed to query HAProxy: error=\"{}\"", e.toString());
             }
         }
         List<String> problems = new ArrayList<>(outages);
@@ -123,10 +123,10 @@ public final class StatusMonitor implements AutoCloseable {
         }
         if (problems.isEmpty()) {
             if (board.clearProblem()) {
-                LOG.info("all reconciliation problems are resolved");
+                log.info("all reconciliation problems are resolved");
             }
         } else if (board.recordProblem(problems.getFirst(), outages.isEmpty())) {
-            LOG.warn("reconciliation found problems: error=\"{}\"", String.join("; ", problems));
+            log.warn("reconciliation found problems: error=\"{}\"", String.join("; ", problems));
         }
         isReportSaved &= !board.update(pass, outages.isEmpty() && pass.isInSync(), errorRates);
         if (!isReportSaved) {
@@ -196,7 +196,7 @@ public final class StatusMonitor implements AutoCloseable {
                 saveState();
             }
         } catch (IOException e) {
-            LOG.warn("failed to save cached instances: error=\"{}\"", DurableFiles.explain(e));
+            log.warn("failed to save cached instances: error=\"{}\"", DurableFiles.explain(e));
         }
     }
 }

@@ -31,7 +31,7 @@ import registry.common.util.LruMap;
  * connections. This class is thread-safe.
  */
 final class Connections implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
+    private static final Logger log = LoggerFactory.getLogger(Connections.class);
 
     private static final long TICK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -230,7 +230,7 @@ final class Connections implements AutoCloseable {
         // key.
         String reason = String.valueOf(error.getMessage()).split(":", 2)[0];
         if (warnings.allows(socket.getInetAddress() + " " + reason)) {
-            LOG.warn(
+            log.warn(
                     "{}: address={} error=\"{}\"",
                     event,
                     socket.getRemoteSocketAddress(),
@@ -272,7 +272,7 @@ final class Connections implements AutoCloseable {
             } catch (RuntimeException e) {
                 // A failure in one handler must not stop the timer thread, which serves all
                 // connections.
-                LOG.error("connection handler failed: peer={}", connection.peer(), e);
+                log.error("connection handler failed: peer={}", connection.peer(), e);
             }
         }
         handshakes.forEach((socket, deadlineNanos) -> {

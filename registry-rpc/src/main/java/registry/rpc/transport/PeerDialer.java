@@ -25,7 +25,7 @@ import registry.common.harness.DropList;
  * reconnects with exponential backoff and jitter. It stops when {@code close} is called.
  */
 public final class PeerDialer implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(PeerDialer.class);
+    private static final Logger log = LoggerFactory.getLogger(PeerDialer.class);
     private static final int CONNECT_TIMEOUT_MILLIS = 1000;
     private static final long MIN_RECONNECT_DELAY_MILLIS = 20;
 
@@ -114,7 +114,7 @@ public final class PeerDialer implements AutoCloseable {
                         wake.acquire();
                     }
                 } catch (IOException | RuntimeException e) {
-                    LOG.debug(
+                    log.debug(
                             "failed to connect to peer: peer={} error=\"{}\"",
                             peerId,
                             e.toString());
@@ -129,7 +129,7 @@ public final class PeerDialer implements AutoCloseable {
             }
             closeConnection();
         } catch (InterruptedException e) {
-            LOG.debug("dialer interrupted: peer={}", peerId);
+            log.debug("dialer interrupted: peer={}", peerId);
         }
     }
 

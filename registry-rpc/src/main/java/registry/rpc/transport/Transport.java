@@ -41,7 +41,7 @@ import registry.common.os.ListenException;
  * </ul>
  */
 public final class Transport implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(Transport.class);
+    private static final Logger log = LoggerFactory.getLogger(Transport.class);
 
     private static final int MAX_CONNECTIONS_PER_CLIENT = 256;
 
@@ -207,7 +207,7 @@ public final class Transport implements AutoCloseable {
                     bytes -> limiter.charge(socket.getInetAddress(), socket, bytes));
             started = true;
         } catch (IOException | RuntimeException e) {
-            LOG.debug(
+            log.debug(
                     "incoming handshake failed: address={} error=\"{}\"",
                     socket.getRemoteSocketAddress(),
                     e.toString());

@@ -47,7 +47,7 @@ public final class TransportTls {
     private static final String[] TLS_12_AND_13 = {"TLSv1.3", "TLSv1.2"};
     private static final int DNS_NAME = 2;
 
-    private static final Logger LOG = LoggerFactory.getLogger(TransportTls.class);
+    private static final Logger log = LoggerFactory.getLogger(TransportTls.class);
 
     /** The current settings, shared with the instances that {@link #forServerName} returns. */
     private final AtomicReference<Current> current;
@@ -166,7 +166,7 @@ public final class TransportTls {
     private void warnIfCertificateInvalid() {
         inUse().validityError(Instant.now())
                 .ifPresent(problem ->
-                        LOG.warn(
+                        log.warn(
                                 "other nodes will reject this node's RPC certificate: "
                                         + "reason=\"{}\"",
                                 problem));

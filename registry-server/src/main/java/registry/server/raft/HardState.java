@@ -18,7 +18,7 @@ import registry.server.storage.NodeStore;
  * writes them.
  */
 final class HardState implements RaftMetaStorage {
-    private static final Logger LOG = LoggerFactory.getLogger(HardState.class);
+    private static final Logger log = LoggerFactory.getLogger(HardState.class);
     private static final byte[] KEY = "ballot".getBytes(StandardCharsets.UTF_8);
 
     private final NodeStore store;
@@ -110,14 +110,14 @@ final class HardState implements RaftMetaStorage {
         vote = peer.copy();
         if (isNewTerm) {
             termStartNanos = System.nanoTime();
-            LOG.debug("entering new term: term={}", newTerm);
+            log.debug("entering new term: term={}", newTerm);
             onTerm.run();
         }
         if (isNewTerm && !peer.isEmpty()) {
-            LOG.debug("entering candidate state: term={}", newTerm);
+            log.debug("entering candidate state: term={}", newTerm);
             onElection.run();
         } else if (!peer.isEmpty()) {
-            LOG.debug("vote recorded: term={} candidate={}", newTerm, peer.getIp());
+            log.debug("vote recorded: term={} candidate={}", newTerm, peer.getIp());
         }
         return true;
     }

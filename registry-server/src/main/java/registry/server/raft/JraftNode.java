@@ -58,7 +58,7 @@ public final class JraftNode implements AutoCloseable {
         JraftOptions.load();
     }
 
-    private static final Logger LOG = LoggerFactory.getLogger(JraftNode.class);
+    private static final Logger log = LoggerFactory.getLogger(JraftNode.class);
 
     /** A placeholder for the port that JRaft requires. Peers are identified by Raft ID alone. */
     static final int NO_PORT = 1;
@@ -163,7 +163,7 @@ public final class JraftNode implements AutoCloseable {
         connections.onLeaderMessage(stateAge::refresh);
         connections.rejectRequestsWhile(node::isStalled);
         services.connections().setRaftRunning(true);
-        LOG.debug(
+        log.debug(
                 "Raft started: raft_id={} state={} term={} last_log_index={}",
                 storage.raftId(),
                 state(),
@@ -371,7 +371,7 @@ public final class JraftNode implements AutoCloseable {
         if (!status.isOk()) {
             throw ApiException.rejected(status.getErrorMsg());
         }
-        LOG.debug("leadership transfer started: target={}", id.isEmpty() ? "any" : id);
+        log.debug("leadership transfer started: target={}", id.isEmpty() ? "any" : id);
         return true;
     }
 
@@ -475,7 +475,7 @@ public final class JraftNode implements AutoCloseable {
         CompletableFuture<@Nullable Void> taken = new CompletableFuture<>();
         node.snapshot(status -> {
             if (!status.isOk() && !closed) {
-                LOG.warn("failed to take snapshot: status=\"{}\"", status);
+                log.warn("failed to take snapshot: status=\"{}\"", status);
             }
             snapshotPolicy.onSnapshotFinished(status.isOk());
             taken.complete(null);
@@ -506,6 +506,6 @@ public final class JraftNode implements AutoCloseable {
         RaftTimers.unregister(node.getNodeId().toString());
         services.connections().close();
         snapshotThread.close();
-        LOG.debug("Raft stopped: raft_id={}", storage.raftId());
+        log.debug("Raft stopped: raft_id={}", storage.raftId());
     }
 }

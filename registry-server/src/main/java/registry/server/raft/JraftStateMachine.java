@@ -25,7 +25,7 @@ import registry.common.util.ByteArrays;
  * server's state diverge from that of the other servers.
  */
 final class JraftStateMachine extends StateMachineAdapter {
-    private static final Logger LOG = LoggerFactory.getLogger(JraftStateMachine.class);
+    private static final Logger log = LoggerFactory.getLogger(JraftStateMachine.class);
 
     private final StateMachine stateMachine;
     private final Executor snapshotWriter;
@@ -137,12 +137,12 @@ final class JraftStateMachine extends StateMachineAdapter {
         snapshotPolicy.onSnapshotStarted(coveredBytes);
         try {
             snapshotPolicy.onSnapshotWritten(writer.write(state));
-            LOG.debug("snapshot written: covered_log_bytes={}", coveredBytes);
+            log.debug("snapshot written: covered_log_bytes={}", coveredBytes);
             done.run(Status.OK());
         } catch (IOException | RuntimeException e) {
             // This is not fatal. The log still has all entries, and another snapshot is taken when
             // enough new entries have accumulated.
-            LOG.error("failed to write snapshot: error=\"{}\"", e.toString());
+            log.error("failed to write snapshot: error=\"{}\"", e.toString());
             done.run(new Status(RaftError.EINTERNAL, "failed to write snapshot: %s", e));
         }
     }
@@ -157,7 +157,7 @@ final class JraftStateMachine extends StateMachineAdapter {
                             saved.load().getLastIncludedIndex(),
                             saved.load().getLastIncludedTerm());
             snapshotPolicy.onSnapshotLoaded(saved.bytes());
-            LOG.info("snapshot loaded: file={}", saved.getPath());
+            log.info("snapshot loaded: file={}", saved.getPath());
             return true;
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
             onFatalError.accept("failed to load snapshot \"" + saved.getPath() + "\"", e);
@@ -171,11 +171,11 @@ final class JraftStateMachine extends StateMachineAdapter {
      */
     @Override
     public void onLeaderStart(long term) {
-        LOG.debug("entering leader state: term={}", term);
+        log.debug("entering leader state: term={}", term);
         soleVoter = hasSingleVoter();
         stateMachine.onLeadershipAcquired(term);
         leadingTerm = term;
-        LOG.info("cluster leadership acquired: term={} reason=\"{}\"", term, electionReason);
+        log.info("cluster leadership acquired: term={} reason=\"{}\"", term, electionReason);
         listener.electionWon();
     }
 
@@ -202,12 +202,12 @@ final class JraftStateMachine extends StateMachineAdapter {
                     case ETRANSFERLEADERSHIP -> "this leader started a leadership transfer";
                     default -> String.valueOf(status.getErrorMsg());
                 };
-        LOG.info("cluster leadership lost: reason=\"{}\"", electionReason);
+        log.info("cluster leadership lost: reason=\"{}\"", electionReason);
     }
 
     @Override
     public void onStartFollowing(LeaderChangeContext context) {
-        LOG.debug(
+        log.debug(
                 "following new leader: leader_raft_id={} term={}",
                 context.getLeaderId().getIp(),
                 context.getTerm());
@@ -216,7 +216,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onStopFollowing(LeaderChangeContext context) {
         electionReason = reasonForLosingLeader(context.getStatus());
-        LOG.debug(
+        log.debug(
                 "stopped following leader: leader_raft_id={} term={} reason=\"{}\"",
                 context.getLeaderId().getIp(),
                 context.getTerm(),
@@ -240,7 +240,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onConfigurationCommitted(Configuration committed) {
         soleVoter = committed.size() == 1;
-        LOG.debug(
+        log.debug(
                 "Raft configuration committed: voters={} learners={}",
                 committed.getPeers(),
                 committed.getLearners());

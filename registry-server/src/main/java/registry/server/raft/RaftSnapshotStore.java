@@ -36,7 +36,7 @@ import registry.server.storage.DamagedDatabaseException;
  * damaged.
  */
 final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
-    private static final Logger LOG = LoggerFactory.getLogger(RaftSnapshotStore.class);
+    private static final Logger log = LoggerFactory.getLogger(RaftSnapshotStore.class);
     private static final String SUFFIX = ".snapshot";
 
     /** The snapshot directory, relative to the data directory. */
@@ -90,7 +90,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
             SnapshotMeta meta = SnapshotFile.verify(file);
             return new StoredSnapshot(file, meta, Files.size(file));
         } catch (IOException e) {
-            LOG.error(
+            log.error(
                     "skipping damaged snapshot: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));

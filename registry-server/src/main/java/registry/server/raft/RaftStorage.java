@@ -33,7 +33,7 @@ import registry.server.storage.RowBackups;
  * from merging.
  */
 public final class RaftStorage {
-    private static final Logger LOG = LoggerFactory.getLogger(RaftStorage.class);
+    private static final Logger log = LoggerFactory.getLogger(RaftStorage.class);
 
     private static final String RAFT_ID = "raft_id";
     private static final String OWNER = "node_id";
@@ -54,7 +54,7 @@ public final class RaftStorage {
     private final NodeStore store;
     private final Path dataDir;
     private final String nodeId;
-    private final RaftLog log;
+    private final RaftLog raftLog;
     private final HardState hardState;
     private final RaftSnapshotStore snapshots;
     private volatile String raftId = "";
@@ -82,14 +82,14 @@ public final class RaftStorage {
             throw new IOException(
                     divergedMessage(Files.readString(dataDir.resolve(DIVERGED)).strip()));
         }
-        this.log = new RaftLog(store);
+        this.raftLog = new RaftLog(store);
         loadMeta();
-        if (raftId.isEmpty() && !log.isEmpty()) {
+        if (raftId.isEmpty() && !raftLog.isEmpty()) {
             throw new DamagedDatabaseException(
                     "found a Raft log, but the server's Raft ID is missing");
         }
         Path directory = dataDir.resolve(RaftSnapshotStore.DIRECTORY);
-        this.snapshots = RaftSnapshotStore.open(directory, log, this::raftId, raftId.isEmpty());
+        this.snapshots = RaftSnapshotStore.open(directory, raftLog, this::raftId, raftId.isEmpty());
         this.hardState = new HardState(store);
         if (raftId.isEmpty() || owner.isEmpty()) {
             writeMeta(Map.of(RAFT_ID, raftId.isEmpty() ? newRaftId() : raftId, OWNER, nodeId));
@@ -108,7 +108,7 @@ public final class RaftStorage {
     }
 
     private void writeMeta(Map<String, String> rows) {
-        log.writeMeta(rows);
+        raftLog.writeMeta(rows);
         loadMeta();
     }
 
@@ -197,7 +197,7 @@ public final class RaftStorage {
      * configuration from that data instead of from the initial voters.
      */
     public boolean hasHistory() {
-        return !log.isEmpty() || snapshots.newest() != null;
+        return !raftLog.isEmpty() || snapshots.newest() != null;
     }
 
     /** Returns whether this server has Raft data and is known to have other Raft peers. */
@@ -207,7 +207,7 @@ public final class RaftStorage {
 
     /** Returns the index of the last log entry on disk. */
     public long lastIndex() {
-        return log.getLastLogIndex();
+        return raftLog.getLastLogIndex();
     }
 
     /**
@@ -253,7 +253,7 @@ public final class RaftStorage {
      */
     public void saveNotes(ClusterNotes notes, boolean hasPeers) {
         String peers = hasPeers ? "true" : "";
-        log.writeMeta(Map.of(NOTES, new String(Json.write(notes), UTF_8), HAS_PEERS, peers));
+        raftLog.writeMeta(Map.of(NOTES, new String(Json.write(notes), UTF_8), HAS_PEERS, peers));
         backUpRow(HAS_PEERS, peers);
         backUpRow(CLUSTER_ID, clusterId);
         store.backups().sync();
@@ -265,7 +265,8 @@ public final class RaftStorage {
      */
     public void recoverAsSoleVoter(String cluster, ClusterNotes notes) {
         Map<String, String> rows = newInstallation(cluster, notes);
-        log.appendSoleVoterConfiguration(rows.getOrDefault(RAFT_ID, ""), hardState.getTerm(), rows);
+        raftLog.appendSoleVoterConfiguration(
+                rows.getOrDefault(RAFT_ID, ""), hardState.getTerm(), rows);
         loadMeta();
         saveNotes(notes, false);
     }
@@ -284,7 +285,7 @@ public final class RaftStorage {
         // Move the snapshots first. After a crash, a snapshot without its log would count as data
         // of the new cluster, whereas a log without its snapshot is detected as damage.
         snapshots.moveTo(archive);
-        log.clear(newInstallation(cluster, ClusterNotes.NONE));
+        raftLog.clear(newInstallation(cluster, ClusterNotes.NONE));
         loadMeta();
         saveNotes(ClusterNotes.NONE, true);
         return archive;
@@ -300,7 +301,7 @@ public final class RaftStorage {
             PrivateFiles.createDirectory(dataDir.resolve("raft"));
             DurableFiles.replace(dataDir.resolve(DIVERGED), (conflict + "\n").getBytes(UTF_8));
         } catch (IOException e) {
-            LOG.error("failed to record the log conflict: error=\"{}\"", DurableFiles.explain(e));
+            log.error("failed to record the log conflict: error=\"{}\"", DurableFiles.explain(e));
         }
         return divergedMessage(conflict);
     }
@@ -324,7 +325,7 @@ public final class RaftStorage {
                         ? ": set " + HeapMonitor.setting(2 * HeapMonitor.ofProcess().max())
                         : "";
         System.err.println("==> stopping server immediately: " + reason + ": " + cause + advice);
-        LOG.error("stopping server immediately: reason=\"{}\"", reason, cause);
+        log.error("stopping server immediately: reason=\"{}\"", reason, cause);
         store.stop(4);
     }
 
@@ -334,7 +335,7 @@ public final class RaftStorage {
     }
 
     RaftLog log() {
-        return log;
+        return raftLog;
     }
 
     HardState hardState() {

@@ -38,7 +38,7 @@ import registry.server.state.StateStore;
  * when it reaches the {@code Raise} command in the log. It never applies the new command, so it can
  * be upgraded again with its existing data.
  *
- * @param log proposes the commands that pass the check
+ * @param proposer proposes the commands that pass the check
  * @param raiser proposes {@code Raise} without counting it as part of the current request. The
  *     commands of a request are numbered for deduplication. If {@code Raise} had a number, a retry
  *     that no longer needs it would number the other commands differently.
@@ -46,14 +46,14 @@ import registry.server.state.StateStore;
  * @param supportedLevel the highest feature level that this build supports
  */
 public record FeatureLevelGate(
-        Proposer log,
+        Proposer proposer,
         Consumer<Op<?>> raiser,
         StateStore store,
         Consensus consensus,
         ToIntFunction<Op<?>> declaredLevel,
         int supportedLevel)
         implements Proposer {
-    private static final Logger logger = LoggerFactory.getLogger(FeatureLevelGate.class);
+    private static final Logger log = LoggerFactory.getLogger(FeatureLevelGate.class);
     private static final Duration QUORUM_TIMEOUT = Duration.ofSeconds(10);
 
     @Override
@@ -69,7 +69,7 @@ public record FeatureLevelGate(
         if (needed > state.featureLevel()) {
             raiseTo(needed);
         }
-        return log.propose(op);
+        return proposer.propose(op);
     }
 
     private void raiseTo(int level) {
@@ -81,7 +81,7 @@ public record FeatureLevelGate(
                 confirmQuorum();
                 requireSupport(level);
                 raiser.accept(new FeatureLevelOp.Raise(level));
-                logger.info(
+                log.info(
                         "feature level raised; servers that support only a lower level can no longer join: level={}",
                         level);
             }

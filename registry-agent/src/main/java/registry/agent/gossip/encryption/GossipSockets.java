@@ -31,7 +31,7 @@ import registry.common.os.FileDescriptorLimit;
  * closes the connections that use that key after a short grace period.
  */
 public final class GossipSockets extends DefaultSocketFactory {
-    private static final Logger LOG = LoggerFactory.getLogger(GossipSockets.class);
+    private static final Logger log = LoggerFactory.getLogger(GossipSockets.class);
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(5);
 
     /**
@@ -139,7 +139,7 @@ public final class GossipSockets extends DefaultSocketFactory {
         if (error instanceof HandshakeRejectedException
                 && rejectionLogLimiter.allows(event + peer)) {
             String address = peer == null ? "unknown" : peer.getHostAddress();
-            LOG.warn("{}: address={} reason=\"{}\"", event, address, error.getMessage());
+            log.warn("{}: address={} reason=\"{}\"", event, address, error.getMessage());
         }
     }
 

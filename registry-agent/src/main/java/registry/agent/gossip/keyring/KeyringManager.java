@@ -26,7 +26,7 @@ import registry.common.task.Loop;
  * both directions. Local changes are applied in the background, one at a time.
  */
 public final class KeyringManager implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(KeyringManager.class);
+    private static final Logger log = LoggerFactory.getLogger(KeyringManager.class);
     private static final long OPERATION_TIMEOUT_MILLIS = 10_000;
 
     /**
@@ -74,7 +74,7 @@ public final class KeyringManager implements AutoCloseable {
                 onRequest(request).thenAccept(this::onResponse);
                 allResponded = round.missing().await(attemptTimeoutMillis, MILLISECONDS);
             }
-            LOG.debug("finished keyring operation: op={} all_responded={}", op, allResponded);
+            log.debug("finished keyring operation: op={} all_responded={}", op, allResponded);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
@@ -117,9 +117,9 @@ public final class KeyringManager implements AutoCloseable {
         String error = keyring.isStrict() ? apply(request) : unavailableReason();
         if (request.op() != KeyringOp.LIST) {
             if (error.isEmpty()) {
-                LOG.info("updated gossip keyring: op={}", request.op());
+                log.info("updated gossip keyring: op={}", request.op());
             } else {
-                LOG.warn(
+                log.warn(
                         "failed to update gossip keyring: op={} error=\"{}\"", request.op(), error);
             }
         }

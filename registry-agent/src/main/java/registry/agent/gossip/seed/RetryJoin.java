@@ -42,7 +42,7 @@ import registry.common.os.DurableFiles;
  * <p>This class is thread-safe. A slow DNS lookup or disk write does not block the other methods.
  */
 public final class RetryJoin {
-    private static final Logger LOG = LoggerFactory.getLogger(RetryJoin.class);
+    private static final Logger log = LoggerFactory.getLogger(RetryJoin.class);
 
     private final Resolver resolver;
     private final int port;
@@ -119,7 +119,7 @@ public final class RetryJoin {
             try {
                 seeds.add(new Seed(parseLiteral(text), nodeId));
             } catch (IOException | IllegalArgumentException e) {
-                LOG.warn(
+                log.warn(
                         "ignoring invalid address of a last known member: file={} address={}",
                         file,
                         text);
@@ -141,7 +141,7 @@ public final class RetryJoin {
         try {
             return Json.read(Files.readAllBytes(file), MemberFile.class);
         } catch (IOException | UncheckedIOException e) {
-            LOG.warn(
+            log.warn(
                     "failed to read last known members: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));
@@ -208,7 +208,7 @@ public final class RetryJoin {
                 resolved.addAll(resolve(name));
             } catch (UnknownHostException e) {
                 // Cloud auto-join parameters may contain credentials, so they are not logged.
-                LOG.warn(
+                log.warn(
                         "failed to resolve join address: name={}",
                         name.contains("=") ? "(cloud auto-join parameters hidden)" : name);
             }
@@ -276,7 +276,7 @@ public final class RetryJoin {
         try {
             write();
         } catch (IOException e) {
-            LOG.warn(
+            log.warn(
                     "failed to save last known members: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));

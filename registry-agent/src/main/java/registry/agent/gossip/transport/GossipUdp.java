@@ -20,7 +20,7 @@ import registry.common.os.ListenException;
  * datagrams.
  */
 public final class GossipUdp implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(GossipUdp.class);
+    private static final Logger log = LoggerFactory.getLogger(GossipUdp.class);
     private static final long CLOSE_TIMEOUT_MILLIS = 5_000;
 
     private final DatagramCipher cipher;
@@ -55,7 +55,7 @@ public final class GossipUdp implements AutoCloseable {
         try {
             socket.send(new DatagramPacket(bytes, bytes.length, to));
         } catch (IOException e) {
-            LOG.trace("failed to send gossip datagram: to={}", to, e);
+            log.trace("failed to send gossip datagram: to={}", to, e);
         }
     }
 
@@ -74,7 +74,7 @@ public final class GossipUdp implements AutoCloseable {
                 }
             } catch (IOException | RuntimeException e) {
                 if (!socket.isClosed()) {
-                    LOG.debug("failed to receive gossip datagram: error=\"{}\"", e.toString());
+                    log.debug("failed to receive gossip datagram: error=\"{}\"", e.toString());
                 }
             }
         }

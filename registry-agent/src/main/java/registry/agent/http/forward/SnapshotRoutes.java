@@ -33,7 +33,7 @@ import registry.server.snapshot.SnapshotEndpoint;
  * Consul 1.9.8.
  */
 final class SnapshotRoutes {
-    private static final Logger LOG = LoggerFactory.getLogger(SnapshotRoutes.class);
+    private static final Logger log = LoggerFactory.getLogger(SnapshotRoutes.class);
     private static final String PATH = "/v1/snapshot";
 
     private final ForwardingHandler forwarder;
@@ -106,7 +106,7 @@ final class SnapshotRoutes {
                 imported.writeTo(out);
             }
             Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
-            LOG.info("converted Consul snapshot: {}", imported.report().text());
+            log.info("converted Consul snapshot: {}", imported.report().text());
             return imported.report().text();
         } catch (IOException e) {
             throw ApiException.rejected(DurableFiles.explain(e));
@@ -119,7 +119,7 @@ final class SnapshotRoutes {
         try {
             DiskIo.run(() -> Files.deleteIfExists(file));
         } catch (IOException e) {
-            LOG.warn(
+            log.warn(
                     "failed to delete temporary snapshot file: error=\"{}\"",
                     DurableFiles.explain(e));
         }

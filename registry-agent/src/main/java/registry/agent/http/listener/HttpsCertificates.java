@@ -11,7 +11,7 @@ import registry.common.tls.TlsFiles;
 
 /** The HTTPS server certificate and the CAs that are trusted for client certificates. */
 final class HttpsCertificates {
-    private static final Logger LOG = LoggerFactory.getLogger(HttpsCertificates.class);
+    private static final Logger log = LoggerFactory.getLogger(HttpsCertificates.class);
     private static final String RENEWAL_HINT =
             "correct or replace the TLS files (or fix this host's clock if it is wrong), then run "
                     + "\"registry reload\"";
@@ -31,7 +31,7 @@ final class HttpsCertificates {
         // Only warn, because an expired certificate must not prevent the agent from restarting.
         loaded.validityError(Instant.now())
                 .ifPresent(problem ->
-                        LOG.warn(
+                        log.warn(
                                 "HTTPS certificate is not valid, so clients may reject it: {}; {}",
                                 problem,
                                 RENEWAL_HINT));

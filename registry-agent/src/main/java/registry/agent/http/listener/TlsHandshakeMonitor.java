@@ -14,7 +14,7 @@ import registry.common.tls.TlsError;
 
 /** A listener that enforces the TLS handshake timeout and logs failed handshakes. */
 final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeListener {
-    private static final Logger LOG = LoggerFactory.getLogger(TlsHandshakeMonitor.class);
+    private static final Logger log = LoggerFactory.getLogger(TlsHandshakeMonitor.class);
 
     private final long timeoutMillis;
     private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(5));
@@ -46,7 +46,7 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
             return;
         }
         if (logLimiter.allows("")) {
-            LOG.warn(
+            log.warn(
                     "HTTPS handshake failed: address={} reason=\"{}\"",
                     event.getEndPoint().getRemoteSocketAddress() instanceof InetSocketAddress peer
                             ? peer.getAddress().getHostAddress()
