@@ -45,7 +45,7 @@ SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregist
 	-Dtest.timeout=$$((240 + 10 * $(MINUTES)))m
 # Each fuzz target runs for a quarter of MINUTES.
 FUZZ = dev/test/fuzz.sh $$((15 * $(MINUTES))) $(SEED)
-MODULES := api-spec registry-common registry-rpc registry-server consul-data registry-agent registry-cli registry-haproxy
+MODULES := api-spec test-support registry-common registry-rpc registry-server consul-data registry-agent registry-cli registry-haproxy
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help

@@ -18,6 +18,7 @@
 
   <modules>
     <module>api-spec</module>
+    <module>test-support</module>
     <module>registry-common</module>
     <module>registry-rpc</module>
     <module>registry-server</module>
@@ -151,6 +152,11 @@
       <dependency>
         <groupId>registry</groupId>
         <artifactId>registry-agent</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>registry</groupId>
+        <artifactId>test-support</artifactId>
         <version>${project.version}</version>
       </dependency>
 
@@ -560,8 +566,6 @@
                     <!-- Compile only the selected test class. javac also compiles the test helpers that the class uses. -->
                     <testIncludes>
                       <testInclude>**/${unit.class}.java</testInclude>
-                      <!-- JUnit loads this extension by name. -->
-                      <testInclude>**/QuickPolls.java</testInclude>
                     </testIncludes>
                   </configuration>
                 </execution>

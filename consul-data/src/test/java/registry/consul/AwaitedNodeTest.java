@@ -26,7 +26,7 @@ class AwaitedNodeTest {
     @TempDir private Path dir;
 
     private static ConditionFactory eventually() {
-        return await().atMost(Duration.ofSeconds(60));
+        return await();
     }
 
     /**

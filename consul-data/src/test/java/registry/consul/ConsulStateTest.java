@@ -12,7 +12,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -101,8 +100,7 @@ class ConsulStateTest {
                             AclConfig.enabledWith(DefaultPolicy.DENY)
                                     .withInitialManagement("root")
                                     .withTrustedMembers(true))) {
-                await().atMost(Duration.ofSeconds(60))
-                        .ignoreExceptions()
+                await().ignoreExceptions()
                         .until(() -> !test.text("GET /v1/acl/tokens", "", "token=root").isEmpty());
                 ConsulState.Imported imported = ConsulFiles.convert(from);
                 TokenContext.as(

@@ -67,7 +67,7 @@ public final class Sandbox implements AutoCloseable {
                         .redirectOutput(outputFile.toFile())
                         .start();
         Awaitility.await()
-                .atMost(10, TimeUnit.SECONDS)
+                .atMost(3, TimeUnit.MINUTES)
                 .pollDelay(0, TimeUnit.MILLISECONDS)
                 .pollInterval(20, TimeUnit.MILLISECONDS)
                 .until(() -> !holder.isAlive() || Files.readString(outputFile).contains("ready"));

@@ -80,15 +80,12 @@ final class AclReplicationIT {
                     """
                             .formatted(APP);
             assertThat(send(primary, ROOT, "PUT", "/v1/acl/token", token).status()).isEqualTo(200);
-            await().atMost(TIMEOUT)
-                    .ignoreExceptions()
+            await().ignoreExceptions()
                     .until(() -> send(secondary, APP, "PUT", "/v1/kv/a", "x").status() == 200);
             // The replicator records the successful sync after it has applied the token.
             String synced = "Replicating from dc1. The last successful sync was \\d\\d? s ago";
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(cli(secondary, "acl", "replication"))
-                                    .containsPattern(synced));
+            await().untilAsserted(() ->
+                    assertThat(cli(secondary, "acl", "replication")).containsPattern(synced));
             Response written =
                     send(secondary, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
             assertThat(written.status()).isEqualTo(200);
@@ -99,7 +96,7 @@ final class AclReplicationIT {
                     .contains("primary_datacenter is set without verify_server_hostname");
 
             primary.kill();
-            await().atMost(TIMEOUT).until(() -> status(secondary).contains("LastErrorMessage"));
+            await().until(() -> status(secondary).contains("LastErrorMessage"));
             // Unknown tokens must be denied while the primary datacenter is down. Consul differs
             // here: it grants every permission to the first request that presents an unknown
             // secret ID.
@@ -117,11 +114,10 @@ final class AclReplicationIT {
             // The primary restarts without its data.
             Files.move(dataDir, directory.resolve("lost"));
             primary.restart();
-            await().atMost(TIMEOUT).until(() -> status(secondary).contains("was recreated"));
+            await().until(() -> status(secondary).contains("was recreated"));
             assertThat(send(secondary, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
             cli(secondary, "acl", "replication", "-accept");
-            await().atMost(TIMEOUT)
-                    .until(() -> send(secondary, APP, "GET", "/v1/kv/a", "").status() == 403);
+            await().until(() -> send(secondary, APP, "GET", "/v1/kv/a", "").status() == 403);
         }
     }
 
@@ -168,7 +164,7 @@ final class AclReplicationIT {
             primary.kill();
             Files.move(dataDir, directory.resolve("lost"));
             primary.restart();
-            await().atMost(TIMEOUT).until(() -> status(secondary).contains("was recreated"));
+            await().until(() -> status(secondary).contains("was recreated"));
             cli(primary, "snapshot", "restore", snapshot);
             awaitStatus(secondary, old, 200);
 
@@ -201,16 +197,14 @@ final class AclReplicationIT {
 
     private static void awaitStatus(AgentProcess agent, JsonNode token, int expected) {
         String secret = token.path("SecretID").asText();
-        await().atMost(TIMEOUT)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(
                         () -> send(agent, secret, "GET", "/v1/acl/token/self", "").status(),
                         status -> status == expected);
     }
 
     private static void awaitText(AgentProcess agent, String path, String text) {
-        await().atMost(TIMEOUT)
-                .untilAsserted(
+        await().untilAsserted(
                         () -> assertThat(send(agent, ROOT, "GET", path, "").text()).contains(text));
     }
 

@@ -121,8 +121,7 @@ final class AdmissionIT {
                                 .without("bootstrap_expect")
                                 .with("retry_join", List.of("127.0.0.1:" + ports[2]))
                                 .start()) {
-            await().atMost(TIMEOUT)
-                    .until(() -> client.client().put("/v1/kv/key", new byte[1], TIMEOUT).isOk());
+            await().until(() -> client.client().put("/v1/kv/key", new byte[1], TIMEOUT).isOk());
 
             int port = ports[3];
             String plain = access(server, () -> new Socket("127.0.0.1", port));

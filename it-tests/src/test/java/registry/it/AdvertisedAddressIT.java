@@ -3,7 +3,6 @@ package registry.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -26,11 +25,10 @@ class AdvertisedAddressIT {
                                 .with("advertise_addr", "127.0.0.3")
                                 .with("retry_join", List.of("127.0.0.1:" + ports[2]))
                                 .start()) {
-            await().atMost(Duration.ofMinutes(2))
-                    .untilAsserted(() ->
-                            assertThat(client.log())
-                                    .contains(
-                                            "advertised address is unreachable: n1 cannot connect to behind-nat at 127.0.0.3:"));
+            await().untilAsserted(() ->
+                    assertThat(client.log())
+                            .contains(
+                                    "advertised address is unreachable: n1 cannot connect to behind-nat at 127.0.0.3:"));
             assertThat(client.log() + server.log()).doesNotContain("UDP is blocked");
         }
     }

@@ -63,8 +63,7 @@ final class AgentWarningsIT {
 
     private static void awaitSummary(AgentProcess agent, String text) {
         String summary =
-                await().atMost(TIMEOUT)
-                        .until(
+                await().until(
                                 () -> agent.client().get("/v1/health/summary", TIMEOUT).text(),
                                 body -> body.contains(text));
         assertThat(summary).doesNotContain("hunter2");

@@ -107,12 +107,11 @@ public final class Browser implements AutoCloseable {
                         .redirectOutput(profile.resolve("log").toFile())
                         .start();
         Path port = profile.resolve("DevToolsActivePort");
-        await().atMost(TIMEOUT).until(() -> Files.exists(port) && Files.size(port) > 0);
+        await().until(() -> Files.exists(port) && Files.size(port) > 0);
         var http = HttpClient.newHttpClient();
         URI list = URI.create("http://127.0.0.1:" + Files.readAllLines(port).get(0) + "/json/list");
         // Chromium can open the DevTools port before it has created the first tab.
-        String tabUrl =
-                await().atMost(TIMEOUT).until(() -> findTabUrl(http, list), url -> !url.isEmpty());
+        String tabUrl = await().until(() -> findTabUrl(http, list), url -> !url.isEmpty());
         socket = connect(tabUrl);
         enableEvents();
     }
@@ -239,7 +238,6 @@ public final class Browser implements AutoCloseable {
     public void awaitTrue(String expression) {
         try {
             await(expression)
-                    .atMost(TIMEOUT)
                     .pollInterval(Duration.ofMillis(20))
                     .until(() -> value(expression).asBoolean());
         } catch (ConditionTimeoutException e) {
@@ -258,8 +256,7 @@ public final class Browser implements AutoCloseable {
      * Whitespace in the elements' texts is collapsed before the comparison.
      */
     public void awaitTexts(String selector, String... expected) {
-        await().atMost(TIMEOUT)
-                .pollInterval(Duration.ofMillis(20))
+        await().pollInterval(Duration.ofMillis(20))
                 .untilAsserted(() -> assertThat(texts(selector)).containsExactly(expected));
     }
 

@@ -51,7 +51,7 @@ final class CheckHistoryIT {
                     {"Status": "critical", "Output": "GET http://user:secret@api:80/health?key=secret\\nreturned 503"}
                     """);
 
-            await().atMost(TIMEOUT).until(() -> agent.log().contains("check is now critical"));
+            await().until(() -> agent.log().contains("check is now critical"));
             assertThat(agent.log())
                     .containsPattern("INFO.* check is now passing: check=api")
                     .containsPattern(

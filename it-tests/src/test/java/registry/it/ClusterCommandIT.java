@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -109,11 +110,10 @@ final class ClusterCommandIT {
          * because a concurrent test may take them as soon as the cluster releases them.
          */
         void awaitCleanup(ProcessHandle agent) {
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> {
-                        assertThat(temp).isEmptyDirectory();
-                        assertThat(agent.isAlive()).isFalse();
-                    });
+            await().untilAsserted(() -> {
+                assertThat(temp).isEmptyDirectory();
+                assertThat(agent.isAlive()).isFalse();
+            });
         }
 
         @Override
@@ -235,12 +235,10 @@ final class ClusterCommandIT {
             try (var commands = agent.spawn().outputWriter()) {
                 commands.write("response PING \n");
             }
-            peer.setSoTimeout(60_000);
+            peer.setSoTimeout(WAIT_MILLIS);
             peer.accept().close();
             peer.close();
-            await().atMost(Duration.ofSeconds(60))
-                    .ignoreExceptions()
-                    .until(() -> agent.log().contains("Consul agent running!"));
+            await().ignoreExceptions().until(() -> agent.log().contains("Consul agent running!"));
 
             assertThat(threadNames(shared.agent().pid())).contains("test-commands");
             assertThat(threadNames(agent.pid())).doesNotContain("test-commands");

@@ -83,11 +83,10 @@ final class ConfigurationIT {
                                         "grpc_tls", -1))
                         .arguments("-config-file", second.toString());
         try (AgentProcess agent = setup.start()) {
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(agent.log())
-                                    .containsOnlyOnce("HTTPS has no certificate")
-                                    .containsOnlyOnce("connect has no effect"));
+            await().untilAsserted(() ->
+                    assertThat(agent.log())
+                            .containsOnlyOnce("HTTPS has no certificate")
+                            .containsOnlyOnce("connect has no effect"));
 
             Path next = Files.createFile(directory.resolve("next"));
             Files.setPosixFilePermissions(next, PosixFilePermissions.fromString("rw-rw-r--"));
@@ -98,10 +97,9 @@ final class ConfigurationIT {
                                  "checks": [{"args": ["true"], "interval": "1s"}]}}
                     """);
             Files.move(next, second, StandardCopyOption.REPLACE_EXISTING);
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(get(agent, "/v1/health/service/web?passing"))
-                                    .contains("\"user.name\":\"ops\""));
+            await().untilAsserted(() ->
+                    assertThat(get(agent, "/v1/health/service/web?passing"))
+                            .contains("\"user.name\":\"ops\""));
         }
     }
 
@@ -130,10 +128,9 @@ final class ConfigurationIT {
                                                         "1s"))));
         try (AgentProcess agent = setup.start()) {
             assertThat(get(agent, "/v1/status/leader")).contains("\"[::1]:" + ports[3] + "\"");
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(get(agent, "/v1/health/service/web?passing"))
-                                    .contains("\"Address\":\"::1\""));
+            await().untilAsserted(() ->
+                    assertThat(get(agent, "/v1/health/service/web?passing"))
+                            .contains("\"Address\":\"::1\""));
         }
     }
 
@@ -177,8 +174,7 @@ final class ConfigurationIT {
                     .contains("HTTPS has no certificate", "set cert_file and key_file");
 
             agent.spawn();
-            await().atMost(Duration.ofMinutes(2))
-                    .until(() -> agent.log().contains("Consul agent running!"));
+            await().until(() -> agent.log().contains("Consul agent running!"));
             assertThat(agent.log()).containsPattern("ERROR.*HTTPS has no certificate");
         }
     }

@@ -142,7 +142,6 @@ final class ConsulDataIT {
                 AgentProcess.agent().dataDir(data).with("bootstrap_expect", 3).prepare()) {
             agent.spawn();
             Awaitility.await()
-                    .atMost(TIMEOUT)
                     .until(() -> agent.log().contains("registry snapshot restore " + data));
             assertThat(agent.log()).contains("term 2, index 328");
         }

@@ -40,8 +40,7 @@ final class DatacentersIT {
         dc2.spawn();
         dc1.awaitReady();
         dc2.awaitReady();
-        await().atMost(TIMEOUT)
-                .until(() -> get(dc1, "/v1/catalog/datacenters").equals("[\"dc1\",\"dc2\"]"));
+        await().until(() -> get(dc1, "/v1/catalog/datacenters").equals("[\"dc1\",\"dc2\"]"));
     }
 
     private static AgentProcess prepare(String datacenter, int[] ports, int[] others) {
@@ -175,18 +174,13 @@ final class DatacentersIT {
             two.spawn();
             one.awaitReady();
             two.awaitReady();
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            get(one, "/v1/catalog/nodes?dc=dc2")
-                                    .contains("registry keyring -install=KEY"));
+            await().until(() ->
+                    get(one, "/v1/catalog/nodes?dc=dc2").contains("registry keyring -install=KEY"));
             assertThat(two.cli("keyring", "-install=" + KEY).exit()).isZero();
-            await().atMost(TIMEOUT)
-                    .until(() -> get(one, "/v1/catalog/nodes?dc=dc2").contains("\"dc2-s1\""));
+            await().until(() -> get(one, "/v1/catalog/nodes?dc=dc2").contains("\"dc2-s1\""));
             assertThat(two.cli("keyring", "-remove=" + KEY).exit()).isZero();
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            get(one, "/v1/catalog/nodes?dc=dc2")
-                                    .contains("registry keyring -install=KEY"));
+            await().until(() ->
+                    get(one, "/v1/catalog/nodes?dc=dc2").contains("registry keyring -install=KEY"));
         }
     }
 

@@ -63,8 +63,7 @@ final class DocumentedCommandsIT {
                             "registry agent -node guide -config-dir /etc/consul.d",
                             directory.resolve("agent.log"));
             try {
-                await().atMost(Duration.ofSeconds(60))
-                        .until(() -> sandbox.sh("registry why web").exit() == 0);
+                await().until(() -> sandbox.sh("registry why web").exit() == 0);
                 sh(sandbox, "cd /tmp/guide; registry snapshot save backup.snap");
                 Set<String> executed = new HashSet<>();
                 for (Path page : pages()) {

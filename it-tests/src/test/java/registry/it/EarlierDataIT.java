@@ -155,7 +155,7 @@ final class EarlierDataIT {
                         .dataDir(data)
                         .prepare()) {
             client.spawn();
-            await().atMost(TIMEOUT).until(() -> client.log().contains("agent started"));
+            await().until(() -> client.log().contains("agent started"));
             assertPreserved(
                     "services",
                     recordedResponse("0.9.0", "client_services"),
@@ -168,11 +168,8 @@ final class EarlierDataIT {
                     "");
             // Start the server last, because the agent discards results that the catalog lacks.
             try (AgentProcess server = AgentProcess.agent().ports(ports).start()) {
-                await().atMost(TIMEOUT)
-                        .until(() ->
-                                currentResponse(server, "health/service/db")
-                                        .toString()
-                                        .contains("moving"));
+                await().until(() ->
+                        currentResponse(server, "health/service/db").toString().contains("moving"));
             }
         }
     }

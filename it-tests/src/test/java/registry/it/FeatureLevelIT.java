@@ -65,10 +65,9 @@ final class FeatureLevelIT {
             awaitStaleRead(s3, "/v1/kv/mixed", "mixed");
 
             s3.kill();
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(put(s1, "/v1/trial/a"))
-                                    .contains(", unreachable)", "raft remove-peer -id="));
+            await().untilAsserted(() ->
+                    assertThat(put(s1, "/v1/trial/a"))
+                            .contains(", unreachable)", "raft remove-peer -id="));
             assertThat(put(s1, "/v1/kv/degraded")).isEqualTo("true");
             assertThat(s1.cli("info").out())
                     .contains("feature_level_required = 1", "feature_level_supported = 100");
@@ -88,7 +87,7 @@ final class FeatureLevelIT {
             s4.spawn();
             assertThat(s3.awaitExit(TIMEOUT)).isEqualTo(4);
             assertThat(s3.log()).contains(TOO_OLD);
-            await().atMost(TIMEOUT).until(() -> s4.log().contains(TOO_OLD));
+            await().until(() -> s4.log().contains(TOO_OLD));
             assertThat(get(s2, "/v1/operator/raft/configuration"))
                     .contains("\"s3\"")
                     .doesNotContain("\"s4\"");
@@ -124,10 +123,8 @@ final class FeatureLevelIT {
     }
 
     private static void awaitStaleRead(AgentProcess server, String path, String key) {
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(get(server, path + "?stale"))
-                                .contains("\"Key\":\"" + key + "\""));
+        await().untilAsserted(() ->
+                assertThat(get(server, path + "?stale")).contains("\"Key\":\"" + key + "\""));
     }
 
     /**
@@ -135,21 +132,18 @@ final class FeatureLevelIT {
      * {@code levels}. Only the latest "recorded feature levels" line of each server counts.
      */
     private static void awaitRecordedLevels(String levels, AgentProcess... leaders) {
-        await().atMost(TIMEOUT)
-                .until(() ->
-                        Stream.of(leaders)
-                                .anyMatch(leader ->
-                                        leader.log()
-                                                .lines()
-                                                .filter(line ->
-                                                        line.contains("recorded feature levels"))
-                                                .reduce("", (_, last) -> last)
-                                                .matches(".*\\{" + levels + "}.*")));
+        await().until(() ->
+                Stream.of(leaders)
+                        .anyMatch(leader ->
+                                leader.log()
+                                        .lines()
+                                        .filter(line -> line.contains("recorded feature levels"))
+                                        .reduce("", (_, last) -> last)
+                                        .matches(".*\\{" + levels + "}.*")));
     }
 
     private static void makeLeader(AgentProcess server, String name) {
-        await().atMost(TIMEOUT)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(() -> {
                     String configuration = get(server, "/v1/operator/raft/configuration");
                     for (JsonNode peer : Json.tree(configuration.getBytes(UTF_8)).path("Servers")) {

@@ -39,8 +39,7 @@ final class FirstElectionIT {
     }
 
     private static void awaitStatus(AgentProcess agent, String reason) {
-        await().atMost(TIMEOUT)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .untilAsserted(() ->
                         assertThat(agent.client().get("/v1/health/summary", TIMEOUT).text())
                                 .contains(reason));

@@ -42,7 +42,7 @@ final class ForgedGossipIT {
                                 .without("bootstrap_expect")
                                 .with("retry_join", List.of("127.0.0.1:" + serverPorts[2]))
                                 .start()) {
-            await().atMost(TIMEOUT).until(() -> writes(client));
+            await().until(() -> writes(client));
             JsonNode self = get(server, "/v1/agent/self");
             String nodeId = self.at("/Config/NodeID").asText();
             Map<String, String> metadata =
@@ -74,9 +74,8 @@ final class ForgedGossipIT {
                     Socket _ = send(records, serverPorts[2])) {
                 // Confirm that the message was accepted. Gossip is trusted for membership, so the
                 // forged member appears.
-                await().atMost(TIMEOUT)
-                        .until(() ->
-                                get(server, "/v1/agent/members").toString().contains("invented"));
+                await().until(() ->
+                        get(server, "/v1/agent/members").toString().contains("invented"));
                 await().during(OBSERVATION)
                         .atMost(TIMEOUT)
                         .untilAsserted(() -> {
@@ -89,7 +88,7 @@ final class ForgedGossipIT {
             }
             client.kill();
             client.restart();
-            await().atMost(TIMEOUT).until(() -> writes(client));
+            await().until(() -> writes(client));
         }
     }
 

@@ -19,7 +19,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
@@ -30,7 +29,6 @@ import registry.common.client.RegistryClient;
  * faults that make requests fail.
  */
 @Tag("soak")
-@Timeout(180)
 @ExtendWith(NodeLogs.class)
 final class HealthSummaryFaultsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -149,20 +147,18 @@ final class HealthSummaryFaultsIT {
         for (String detail : details) {
             browser.awaitText(".problem", detail);
         }
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    Launcher.Result status = uiNode.cli("status");
-                    assertThat(status.all()).contains(headline);
-                    List.of(details).forEach(detail -> assertThat(status.all()).contains(detail));
-                    assertThat(status.exit()).isEqualTo(exit);
-                });
+        await().untilAsserted(() -> {
+            Launcher.Result status = uiNode.cli("status");
+            assertThat(status.all()).contains(headline);
+            List.of(details).forEach(detail -> assertThat(status.all()).contains(detail));
+            assertThat(status.exit()).isEqualTo(exit);
+        });
     }
 
     private static void awaitLogged(String level, String state) {
         String line = "\\[" + level + "].* cluster health changed: state=" + state;
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(cluster.awaitLeader().agent().log()).containsPattern(line));
+        await().untilAsserted(() ->
+                assertThat(cluster.awaitLeader().agent().log()).containsPattern(line));
     }
 
     @Test
@@ -210,12 +206,11 @@ final class HealthSummaryFaultsIT {
     void reportsReducedFailureToleranceWhenLeaderFails() throws Exception {
         Node leader = cluster.awaitLeader();
         leader.kill();
-        await().atMost(TIMEOUT)
-                .until(() -> {
-                    String output = uiNode.cli("status").out();
-                    assertThat(output).doesNotContain(leader.name() + " is running");
-                    return output.contains("unreachable");
-                });
+        await().until(() -> {
+            String output = uiNode.cli("status").out();
+            assertThat(output).doesNotContain(leader.name() + " is running");
+            return output.contains("unreachable");
+        });
         awaitReported(
                 leader.name() + " is unreachable",
                 WARNING,
@@ -244,9 +239,7 @@ final class HealthSummaryFaultsIT {
         browser.awaitText(".name-cell", "search");
         browser.awaitText("[role=alert]", "The cluster has no leader");
         assertThat(uiNode.cli("why", "search").all()).contains("no leader", "search is healthy");
-        await().atMost(TIMEOUT)
-                .until(() ->
-                        cluster.node("s3").agent().log().contains("The cluster has no leader"));
+        await().until(() -> cluster.node("s3").agent().log().contains("The cluster has no leader"));
         cluster.restart(dead);
     }
 
@@ -276,10 +269,9 @@ final class HealthSummaryFaultsIT {
             browser.type("root");
             browser.press("Enter");
             browser.awaitText("h1", "Failed to register service web on n1");
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(withAcls.cli("status", "-token=root").all())
-                                    .contains("web on n1: permission denied"));
+            await().untilAsserted(() ->
+                    assertThat(withAcls.cli("status", "-token=root").all())
+                            .contains("web on n1: permission denied"));
         }
     }
 }

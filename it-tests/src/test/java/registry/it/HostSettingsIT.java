@@ -57,17 +57,15 @@ final class HostSettingsIT {
                                 .formatted(Launcher.registry(), file),
                         log);
         try (sandbox) {
-            await().atMost(Duration.ofSeconds(60))
-                    .untilAsserted(() -> {
-                        assertThat(checks(sandbox, ".env.Output").lines())
-                                .as(Files.readString(log))
-                                .contains("JAVA_TOOL_OPTIONS=-XX:NoSuchFlag")
-                                .contains("LANG=de_DE.UTF-8", "LANGUAGE=de")
-                                .noneMatch(
-                                        line -> line.matches("(MALLOC_ARENA_MAX|PWD|LC_ALL)=.*"));
-                        assertThat(checks(sandbox, ".moved.Status")).isEqualTo("passing");
-                        assertThat(checks(sandbox, ".old.Status")).isEqualTo("passing");
-                    });
+            await().untilAsserted(() -> {
+                assertThat(checks(sandbox, ".env.Output").lines())
+                        .as(Files.readString(log))
+                        .contains("JAVA_TOOL_OPTIONS=-XX:NoSuchFlag")
+                        .contains("LANG=de_DE.UTF-8", "LANGUAGE=de")
+                        .noneMatch(line -> line.matches("(MALLOC_ARENA_MAX|PWD|LC_ALL)=.*"));
+                assertThat(checks(sandbox, ".moved.Status")).isEqualTo("passing");
+                assertThat(checks(sandbox, ".old.Status")).isEqualTo("passing");
+            });
 
             sandbox.sh("echo 127.0.0.9 moved.test >/etc/hosts");
             // This timeout is shorter than the JVM's default DNS cache TTL of 30 seconds, so the
@@ -112,7 +110,7 @@ final class HostSettingsIT {
             byte[] login = Json.write(Map.of("AuthMethod", "old", "BearerToken", jwt));
             agent.client().send("POST", "/v1/acl/login", login, TIMEOUT);
 
-            await().atMost(TIMEOUT).until(() -> agent.log().contains("failed to fetch JWKS"));
+            await().until(() -> agent.log().contains("failed to fetch JWKS"));
             assertThat(agent.log()).contains(error);
         } finally {
             provider.destroyForcibly().waitFor();
@@ -159,7 +157,7 @@ final class HostSettingsIT {
                         .with("log_json", true)
                         .start()) {
             Path actual = directory.resolve("got");
-            await().atMost(Duration.ofSeconds(60)).until(() -> Files.exists(actual));
+            await().until(() -> Files.exists(actual));
             assertThat(actual).hasSameTextualContentAs(directory.resolve("wanted"));
             Path process = Path.of("/proc/" + agent.pid());
             assertThat(process.resolve("comm")).hasContent("consul");

@@ -1,6 +1,5 @@
 package registry.it;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -64,8 +63,7 @@ final class HttpsIT {
         try (AgentProcess agent = setup.prepare();
                 var local = new RegistryClient(RegistryClient.socket(socket), null)) {
             agent.spawn();
-            await().atMost(120, SECONDS)
-                    .ignoreExceptions()
+            await().ignoreExceptions()
                     .until(() ->
                             local.get("/v1/status/leader", Duration.ofSeconds(10)).text().length()
                                     > 2);
@@ -73,15 +71,13 @@ final class HttpsIT {
             secure.put("CONSUL_HTTP_ADDR", "https://127.0.0.1:" + ports[5]);
             assertThat(registry(secure, "kv", "put", "a", "one").all())
                     .isEqualTo("Success! Data written to: a\n");
-            await().atMost(60, SECONDS)
-                    .until(() ->
-                            Files.exists(watched)
-                                    && Files.readString(watched).contains("\"Value\":\"b25l\""));
-            await().atMost(60, SECONDS)
-                    .until(() ->
-                            local.get("/v1/health/state/passing", Duration.ofSeconds(10))
-                                    .text()
-                                    .contains("own-api"));
+            await().until(() ->
+                    Files.exists(watched)
+                            && Files.readString(watched).contains("\"Value\":\"b25l\""));
+            await().until(() ->
+                    local.get("/v1/health/state/passing", Duration.ofSeconds(10))
+                            .text()
+                            .contains("own-api"));
             Map<String, String> unix = Map.of("CONSUL_HTTP_ADDR", "unix://" + socket);
             assertThat(registry(unix, "kv", "get", "a").out()).isEqualTo("one\n");
             secure.remove("CONSUL_CLIENT_CERT");

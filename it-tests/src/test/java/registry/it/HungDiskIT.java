@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
@@ -17,7 +16,6 @@ import org.junit.jupiter.api.Test;
  * if the test JVM is killed.
  */
 final class HungDiskIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** Runs in a child JVM: freezes a disk, prints its mount point, and waits to be killed. */
     public static void main(String[] args) throws IOException {
@@ -46,7 +44,7 @@ final class HungDiskIT {
 
             test.destroyForcibly();
 
-            await().atMost(TIMEOUT).until(() -> !writer.isAlive() && !Files.exists(mountPoint));
+            await().until(() -> !writer.isAlive() && !Files.exists(mountPoint));
         } finally {
             test.destroyForcibly();
         }

@@ -262,7 +262,7 @@ class KubernetesIT {
     }
 
     private static void eventually(ThrowingRunnable assertion) {
-        await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(200)).untilAsserted(assertion);
+        await().pollInterval(Duration.ofMillis(200)).untilAsserted(assertion);
     }
 
     private Path log(String name) {

@@ -2,6 +2,7 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -223,7 +224,9 @@ class LauncherIT {
         builder.environment().putAll(environment);
         Process process = builder.start();
         try {
-            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("%s exited", command).isTrue();
+            assertThat(process.waitFor(WAIT_SECONDS, TimeUnit.SECONDS))
+                    .as("%s exited", command)
+                    .isTrue();
         } finally {
             process.destroyForcibly();
         }

@@ -1,6 +1,5 @@
 package registry.it;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -114,13 +113,12 @@ final class LegacyRecipeIT {
         start(
                 "agent",
                 "consul agent -server -bootstrap-expect 1 -data-dir /tmp/consul -node=agent-one -config-dir /etc/consul.d");
-        await().atMost(60, SECONDS)
-                .untilAsserted(() ->
-                        assertThat(
-                                        outputOf(
-                                                "curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[].Address'"))
-                                .as(log("agent"))
-                                .isEqualTo(Sandbox.ADDRESS));
+        await().untilAsserted(() ->
+                assertThat(
+                                outputOf(
+                                        "curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[].Address'"))
+                        .as(log("agent"))
+                        .isEqualTo(Sandbox.ADDRESS));
         assertThat(
                         outputOf(
                                 "curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[0].ServiceTags[0]'"))
@@ -130,23 +128,18 @@ final class LegacyRecipeIT {
                 start(
                         "watch",
                         "consul watch -type=service -service=web-frontend /usr/local/bin/update_haproxy.sh");
-        await().atMost(60, SECONDS)
-                .untilAsserted(() -> assertThat(reloads()).as(log("watch")).isPositive());
+        await().untilAsserted(() -> assertThat(reloads()).as(log("watch")).isPositive());
         // The handler rewrites the file in several steps when the check's first result arrives.
         String backend = "backend web-cluster\n    server 10.77.0.10 10.77.0.10:80 check\n";
-        await().atMost(60, SECONDS)
-                .untilAsserted(() ->
-                        assertThat(sandbox.sh("cat /etc/haproxy/haproxy_backend.cfg").out())
-                                .isEqualTo(backend));
-        await().atMost(60, SECONDS)
-                .untilAsserted(() -> assertThat(checkStatus()).isEqualTo("passing"));
+        await().untilAsserted(() ->
+                assertThat(sandbox.sh("cat /etc/haproxy/haproxy_backend.cfg").out())
+                        .isEqualTo(backend));
+        await().untilAsserted(() -> assertThat(checkStatus()).isEqualTo("passing"));
 
         long before = reloads();
         web.destroyForcibly().waitFor();
-        await().atMost(60, SECONDS)
-                .untilAsserted(() -> assertThat(checkStatus()).isEqualTo("critical"));
-        await().atMost(60, SECONDS)
-                .untilAsserted(() -> assertThat(reloads()).as(log("watch")).isGreaterThan(before));
+        await().untilAsserted(() -> assertThat(checkStatus()).isEqualTo("critical"));
+        await().untilAsserted(() -> assertThat(reloads()).as(log("watch")).isGreaterThan(before));
         assertThat(watch.isAlive()).as("watch is still running\n%s", log("watch")).isTrue();
         assertThat(outputOf(PACKETS_WITHOUT_ROUTE))
                 .as("packets sent to external addresses")

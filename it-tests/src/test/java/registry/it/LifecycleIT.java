@@ -44,12 +44,11 @@ final class LifecycleIT {
             agent.reconfigure("bootstrap_expect", 3);
             agent.reconfigure("datacenter", "dc2");
             agent.restart();
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            agent.client()
-                                    .get("/v1/catalog/node/n1", TIMEOUT)
-                                    .text()
-                                    .contains("\"Datacenter\":\"dc2\""));
+            await().until(() ->
+                    agent.client()
+                            .get("/v1/catalog/node/n1", TIMEOUT)
+                            .text()
+                            .contains("\"Datacenter\":\"dc2\""));
             assertThat(agent.client().get("/v1/kv/before?raw", TIMEOUT).text())
                     .isEqualTo("the end");
             agent.signal("INT");
@@ -80,8 +79,7 @@ final class LifecycleIT {
         // The agent starts another transport, with its own timer thread, for each remote
         // datacenter that it connects to. Reading the names fails if any thread exits during the
         // read.
-        await().atMost(TIMEOUT)
-                .ignoreExceptionsInstanceOf(IOException.class)
+        await().ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(() ->
                         assertThat(ProcessStats.threadNames(agent.pid()))
                                 .containsOnlyOnce("transport-timer"));
@@ -151,13 +149,9 @@ final class LifecycleIT {
             Files.writeString(
                     definitions.resolve("web.json"), "{\"service\": {\"name\": \"web\"}}");
             agent.signal("HUP");
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(
-                                            agent.client()
-                                                    .get("/v1/agent/service/web", TIMEOUT)
-                                                    .status())
-                                    .isEqualTo(200));
+            await().untilAsserted(() ->
+                    assertThat(agent.client().get("/v1/agent/service/web", TIMEOUT).status())
+                            .isEqualTo(200));
             agent.signal("INT");
             assertThat(agent.awaitExit(TIMEOUT)).isZero();
         }
@@ -173,7 +167,6 @@ final class LifecycleIT {
             agent.spawn();
             Path status = Path.of("/proc/" + agent.pid() + "/status");
             await().pollInterval(Duration.ofMillis(1))
-                    .atMost(TIMEOUT)
                     .until(() ->
                             Files.readString(status)
                                     .matches("(?s).*Sig(Ign|Cgt):\\s+\\w+[13579bdf]\n.*"));
@@ -187,7 +180,7 @@ final class LifecycleIT {
                 agent.signal("HUP");
                 agent.signal("USR1");
             }
-            await().atMost(TIMEOUT).until(() -> agent.log().contains("runtime.num_threads': "));
+            await().until(() -> agent.log().contains("runtime.num_threads': "));
             assertThat(agent.isAlive()).isTrue();
         }
     }
@@ -218,8 +211,7 @@ final class LifecycleIT {
                 AgentProcess.agent().command(wrapper).with("log_file", file.toString()).start()) {
             Files.move(file, directory.resolve("agent.log.1"));
             agent.signal("HUP");
-            await().atMost(TIMEOUT)
-                    .until(() -> Files.exists(file) && Files.readString(file).contains("reloaded"));
+            await().until(() -> Files.exists(file) && Files.readString(file).contains("reloaded"));
             agent.signal("TERM");
             assertThat(agent.awaitExit(TIMEOUT)).isZero();
         }

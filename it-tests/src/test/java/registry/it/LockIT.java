@@ -137,7 +137,7 @@ final class LockIT {
                         "li/lost",
                         "trap 'echo told >> %1$s; exit 0' TERM; echo in >> %1$s; while true; do sleep 0.1; done"
                                 .formatted(trace()));
-        await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+        await().until(() -> Files.exists(trace()));
         String session = holderSession("li/lost");
         agent.client().put("/v1/session/destroy/" + session, new byte[0], TIMEOUT);
         assertThat(awaitExit(holder)).as(output()).isZero();
@@ -158,11 +158,10 @@ final class LockIT {
                             "-http-addr=" + frozen.http(),
                             "li/doubt",
                             "echo in >> %s; sleep 300".formatted(trace()));
-            await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+            await().until(() -> Files.exists(trace()));
             List<ProcessHandle> descendants = holder.descendants().toList();
             frozen.signal("STOP");
-            await().atMost(TIMEOUT)
-                    .until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
+            await().until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
             assertThat(awaitExit(holder)).isZero();
             assertThat(output()).contains("was not renewed for 9 s");
         }
@@ -171,13 +170,13 @@ final class LockIT {
     @Test
     void terminatesChildAndReleasesLockOnSignal() throws Exception {
         Process holder = lock("li/signal", "echo in >> %s; sleep 300".formatted(trace()));
-        await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+        await().until(() -> Files.exists(trace()));
         String session = holderSession("li/signal");
         List<ProcessHandle> descendants = holder.descendants().toList();
         assertThat(descendants).isNotEmpty();
         holder.destroy();
         awaitExit(holder);
-        await().atMost(TIMEOUT).until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
+        await().until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
         assertThat(agent.client().get("/v1/session/info/" + session, TIMEOUT).text())
                 .isEqualTo("[]");
         assertNoKeysRemain("li/signal");
@@ -194,7 +193,7 @@ final class LockIT {
         for (int i = 0; i < 2; i++) {
             holders.add(lock("-n=2", "-timeout=1ms", "li/full", command));
         }
-        await().atMost(TIMEOUT).until(() -> Files.readAllLines(trace()).size() == 2);
+        await().until(() -> Files.readAllLines(trace()).size() == 2);
         assertThat(awaitExit(lock("-n=2", "-timeout=1ms", "li/full", "true"))).isEqualTo(1);
         assertThat(output()).contains("Shutdown triggered or timeout during lock acquisition");
         for (Process holder : holders) {
@@ -206,7 +205,7 @@ final class LockIT {
     @Test
     void failsWhenLockIsNotAcquiredInTime() throws Exception {
         Process holder = lock("li/try", "echo in >> %s; sleep 300".formatted(trace()));
-        await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+        await().until(() -> Files.exists(trace()));
         assertThat(awaitExit(lock("-try=1s", "li/try", "true"))).isEqualTo(1);
         assertThat(output()).contains("Shutdown triggered or timeout during lock acquisition");
         assertThat(awaitExit(lock("-n=2", "-try=30s", "li/try", "true"))).isEqualTo(1);

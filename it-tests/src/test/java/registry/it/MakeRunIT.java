@@ -63,11 +63,10 @@ final class MakeRunIT {
                 .as("agent, registry-haproxy, HAProxy and three backends")
                 .hasSizeGreaterThanOrEqualTo(6);
         try (var load = new SteadyLoad(frontendPort, REQUESTS_PER_SECOND)) {
-            await().atMost(60, SECONDS).until(() -> load.hasSeen("Hello from backend 2\n", 0));
+            await().until(() -> load.hasSeen("Hello from backend 2\n", 0));
             ProcessHandle.of(pid("backend-2")).orElseThrow().destroyForcibly();
             long killed = System.nanoTime();
-            await().atMost(60, SECONDS)
-                    .until(() -> Files.readString(output).contains("backend-2 has exited"));
+            await().until(() -> Files.readString(output).contains("backend-2 has exited"));
             await().pollDelay(1, SECONDS).until(() -> true);
             assertThat(load.hasSeen("Hello from backend 2\n", killed + 1_000_000_000L))
                     .as("killed backend still responds after a second")
@@ -77,8 +76,7 @@ final class MakeRunIT {
             Process restart =
                     new ProcessBuilder("dev/run.sh", "start", "2").directory(ROOT.toFile()).start();
             assertThat(restart.waitFor()).isZero();
-            await().atMost(60, SECONDS)
-                    .pollInterval(10, MILLISECONDS)
+            await().pollInterval(10, MILLISECONDS)
                     .until(() -> load.hasSeen("Hello from backend 2\n", restarted));
             long recoveryMillis = (System.nanoTime() - restarted) / 1_000_000;
             load.stop();
@@ -108,7 +106,7 @@ final class MakeRunIT {
         Process run = run(output, "2");
         int frontendPort = awaitPort(run, output, FRONTEND_PORT);
         try (var load = new SteadyLoad(frontendPort, REQUESTS_PER_SECOND)) {
-            await().atMost(60, SECONDS).until(() -> load.hasSeen("Hello from backend 3\n", 0));
+            await().until(() -> load.hasSeen("Hello from backend 3\n", 0));
             long killed = System.nanoTime();
             List<ProcessHandle> backends = new ArrayList<>();
             for (int number = 1; number <= 3; number++) {
@@ -119,8 +117,7 @@ final class MakeRunIT {
             // connections, which never get a response.
             await().until(() -> backends.stream().noneMatch(ProcessHandle::isAlive));
             int sentBeforeExit = load.sent();
-            await().atMost(60, SECONDS)
-                    .until(() -> load.hasSeen("Hello from backend 6\n", killed + 1_000_000_000L));
+            await().until(() -> load.hasSeen("Hello from backend 6\n", killed + 1_000_000_000L));
             load.stop();
             assertThat(load.failuresAfter(sentBeforeExit)).as(logs()).isEmpty();
         }
@@ -145,8 +142,7 @@ final class MakeRunIT {
     }
 
     private static int awaitPort(Process run, Path output, Pattern pattern) {
-        await().atMost(60, SECONDS)
-                .failFast(() -> !run.isAlive())
+        await().failFast(() -> !run.isAlive())
                 .untilAsserted(() ->
                         assertThat(Files.readString(output))
                                 .contains("Press Ctrl-C to stop the demo"));

@@ -10,10 +10,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Tests that {@code registry monitor} streams the agent's log. */
-@Timeout(120)
 final class MonitorIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

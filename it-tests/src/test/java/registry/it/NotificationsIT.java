@@ -95,8 +95,7 @@ final class NotificationsIT {
                     second,
                     "/v1/agent/service/register",
                     "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\", \"Status\": \"passing\"}}");
-            await().atMost(TIMEOUT)
-                    .until(() -> second.cli("why", "web", "-token=" + ROOT).exit() == 0);
+            await().until(() -> second.cli("why", "web", "-token=" + ROOT).exit() == 0);
             String token = createToken(second);
             for (String receiver : List.of("hooks.slack.com", "ntfy.sh")) {
                 Files.writeString(
@@ -126,9 +125,8 @@ final class NotificationsIT {
 
             first.kill();
             awaitMessage("no leader");
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            second.cli("members", "-status=failed", "-token=" + token).exit() == 0);
+            await().until(() ->
+                    second.cli("members", "-status=failed", "-token=" + token).exit() == 0);
             runStandbyScript(second, token);
             assertThat(messagesAt("/standby")).containsExactly("test");
             assertThat(messagesAt("/slack")).doesNotHaveDuplicates();
@@ -236,14 +234,13 @@ final class NotificationsIT {
     }
 
     private void awaitMessage(String text) {
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    assertThat(messagesAt("/slack")).anyMatch(each -> each.contains(text));
-                    assertThat(messagesAt("/cli")).anyMatch(each -> each.contains(text));
-                    // The template must extract the text, instead of publishing the whole JSON.
-                    assertThat(ntfyMessages())
-                            .anyMatch(each -> each.contains(text))
-                            .noneMatch(each -> each.startsWith("{"));
-                });
+        await().untilAsserted(() -> {
+            assertThat(messagesAt("/slack")).anyMatch(each -> each.contains(text));
+            assertThat(messagesAt("/cli")).anyMatch(each -> each.contains(text));
+            // The template must extract the text, instead of publishing the whole JSON.
+            assertThat(ntfyMessages())
+                    .anyMatch(each -> each.contains(text))
+                    .noneMatch(each -> each.startsWith("{"));
+        });
     }
 }

@@ -64,8 +64,7 @@ final class OversizedRequestsIT {
                         .denyByDefault("agent", ROOT)
                         .environment("REGISTRY_HEAP", "96m")
                         .start();
-        await().atMost(TIMEOUT)
-                .until(() -> client.client().get("/v1/catalog/nodes", TIMEOUT).isOk());
+        await().until(() -> client.client().get("/v1/catalog/nodes", TIMEOUT).isOk());
     }
 
     @AfterAll
@@ -125,12 +124,11 @@ final class OversizedRequestsIT {
 
     @Test
     void rejectedServiceDoesNotBlockOtherServices() throws Exception {
-        await().atMost(TIMEOUT).until(() -> client.log().contains("Invalid Tags"));
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(client.client().get("/v1/catalog/services", TIMEOUT).text())
-                                .contains("web")
-                                .doesNotContain("oversized"));
+        await().until(() -> client.log().contains("Invalid Tags"));
+        await().untilAsserted(() ->
+                assertThat(client.client().get("/v1/catalog/services", TIMEOUT).text())
+                        .contains("web")
+                        .doesNotContain("oversized"));
     }
 
     @Test

@@ -1,7 +1,6 @@
 package registry.it;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -83,7 +82,6 @@ final class PowerLossIT {
                             (agent, load) ->
                                     await().pollDelay(0, MILLISECONDS)
                                             .pollInterval(2, MILLISECONDS)
-                                            .atMost(30, SECONDS)
                                             .until(() -> load.acknowledged() >= 5));
         }
         acknowledged +=
@@ -127,7 +125,6 @@ final class PowerLossIT {
                 // An agent acknowledges a service registration even if there is no leader yet.
                 // Such a service reaches the catalog through anti-entropy after the restart.
                 await().pollDelay(0, MILLISECONDS)
-                        .atMost(30, SECONDS)
                         .untilAsserted(() -> assertThat(load.missing()).as(description).isEmpty());
                 assertThat(agent.log())
                         .as("agent log after power loss %d, seed %d", cut, seed)

@@ -29,7 +29,6 @@ final class QuickStartIT {
     private static final Pattern STEP =
             Pattern.compile("(?ms)^```sh( retry)?\n(.*?)^```\n(?:\n```text\n(.*?)^```$)?");
     private static final String END_OF_STEP = "--end of step--\n";
-    private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     @TempDir private Path directory;
 
@@ -45,8 +44,7 @@ final class QuickStartIT {
                     if (step.group(1) == null) {
                         verify(shell, step);
                     } else {
-                        await().atMost(TIMEOUT)
-                                .pollInterval(Duration.ofMillis(300))
+                        await().pollInterval(Duration.ofMillis(300))
                                 .untilAsserted(() -> verify(shell, step));
                     }
                 }
@@ -70,8 +68,7 @@ final class QuickStartIT {
         int start = Files.readString(transcript()).length();
         shell.getOutputStream().write((commands + "echo " + END_OF_STEP).getBytes(UTF_8));
         shell.getOutputStream().flush();
-        return await().atMost(TIMEOUT)
-                .until(
+        return await().until(
                         () -> Files.readString(transcript()).substring(start),
                         output -> output.contains(END_OF_STEP))
                 .replace(END_OF_STEP, "")

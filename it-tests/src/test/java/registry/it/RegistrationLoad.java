@@ -87,7 +87,6 @@ final class RegistrationLoad implements AutoCloseable {
         Awaitility.await()
                 .pollDelay(0, TimeUnit.MILLISECONDS)
                 .pollInterval(2, TimeUnit.MILLISECONDS)
-                .atMost(60, TimeUnit.SECONDS)
                 .until(() -> acknowledged.get() >= target);
     }
 

@@ -38,12 +38,11 @@ final class ReloadIT {
                 "{'services': [{'name': 'db', 'port': 1}, {'name': 'cache', 'port': 2}]}");
         writeConfig("key.json", "{'encrypt': 'MDEyMzQ1Njc4OWFiY2RlZg=='}");
         agent = AgentProcess.agent().arguments("-config-dir", consulD.toString()).start();
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    for (String service : List.of("web", "db", "cache")) {
-                        assertThat(instance(service).isMissingNode()).as(service).isFalse();
-                    }
-                });
+        await().untilAsserted(() -> {
+            for (String service : List.of("web", "db", "cache")) {
+                assertThat(instance(service).isMissingNode()).as(service).isFalse();
+            }
+        });
     }
 
     @Test
@@ -59,11 +58,10 @@ final class ReloadIT {
                 "{'services': [{'name': 'db', 'port': 11}, {'name': 'cache', 'port': 2}]}");
         writeConfig("new.json", "{'service': {'name': 'new', 'port': 4}}");
         agent.signal("HUP");
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(11);
-                    assertThat(instance("new").path("ServicePort").asInt()).isEqualTo(4);
-                });
+        await().untilAsserted(() -> {
+            assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(11);
+            assertThat(instance("new").path("ServicePort").asInt()).isEqualTo(4);
+        });
         assertThat(modifyIndex("web")).isEqualTo(web);
         assertThat(modifyIndex("cache")).isEqualTo(cache);
         assertThat(checkIndex("web-ttl")).isEqualTo(check);
@@ -76,8 +74,7 @@ final class ReloadIT {
         Launcher.Result reload = agent.cli("reload");
         assertThat(reload.out()).isEqualTo("Configuration reload triggered\n");
         assertThat(reload.exit()).isZero();
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> assertThat(instance("new").isMissingNode()).isTrue());
+        await().untilAsserted(() -> assertThat(instance("new").isMissingNode()).isTrue());
         assertThat(modifyIndex("web")).isEqualTo(web);
         assertThat(checkIndex("web-ttl")).isEqualTo(check);
     }
@@ -99,16 +96,15 @@ final class ReloadIT {
         assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(1);
 
         agent.signal("HUP");
-        await().atMost(TIMEOUT).until(() -> agent.log().contains("zz.json"));
+        await().until(() -> agent.log().contains("zz.json"));
         assertThat(agent.isReady()).isTrue();
 
         Files.delete(consulD.resolve("zz.json"));
         put("/v1/agent/reload", "");
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(99);
-                    assertThat(instance("cache").isMissingNode()).isTrue();
-                });
+        await().untilAsserted(() -> {
+            assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(99);
+            assertThat(instance("cache").isMissingNode()).isTrue();
+        });
     }
 
     @Test
@@ -121,7 +117,7 @@ final class ReloadIT {
         }
         writeConfig("key.json", "{'encrypt': '" + next + "'}");
         put("/v1/agent/reload", "");
-        await().atMost(TIMEOUT).until(() -> agent.log().contains("reloaded"));
+        await().until(() -> agent.log().contains("reloaded"));
         assertThat(agent.log()).doesNotContain("need a restart");
     }
 

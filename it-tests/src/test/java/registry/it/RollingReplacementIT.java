@@ -149,9 +149,7 @@ final class RollingReplacementIT {
         startHaproxy(frontendPort);
         try (var client =
                 new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null)) {
-            await().atMost(TIMEOUT)
-                    .ignoreExceptions()
-                    .until(() -> client.get("/", REQUEST_TIMEOUT).isOk());
+            await().ignoreExceptions().until(() -> client.get("/", REQUEST_TIMEOUT).isOk());
         }
         load = new SteadyLoad(frontendPort, REQUESTS_PER_SECOND);
         awaitConsistentState("start");
@@ -312,8 +310,7 @@ final class RollingReplacementIT {
         long since = System.nanoTime();
         var ports = new TreeSet<Integer>();
         instances.values().forEach(each -> ports.add(each.getAddress().getPort()));
-        await().atMost(TIMEOUT)
-                .pollInterval(Duration.ofMillis(200))
+        await().pollInterval(Duration.ofMillis(200))
                 .untilAsserted(() -> {
                     for (Node node : cluster.nodes()) {
                         assertThat(passingPorts(node)).as(node.name()).isEqualTo(ports);

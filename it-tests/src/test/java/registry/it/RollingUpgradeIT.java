@@ -25,7 +25,6 @@ import registry.common.client.RegistryClient;
  * the previous release.
  */
 final class RollingUpgradeIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(15);
 
     /** The delay between writes, which leaves CPU time for starting agents. */
@@ -69,7 +68,7 @@ final class RollingUpgradeIT {
         /** Waits until the given number of additional writes have been acknowledged. */
         void awaitMore(int writes) {
             int target = count.get() + writes;
-            await().atMost(TIMEOUT).until(() -> count.get() >= target);
+            await().until(() -> count.get() >= target);
         }
 
         List<Integer> stop() throws InterruptedException {
@@ -98,12 +97,10 @@ final class RollingUpgradeIT {
     }
 
     private static void awaitMembers(AgentProcess agent, int alive) {
-        await().atMost(TIMEOUT)
-                .until(() -> {
-                    String members =
-                            agent.client().get("/v1/agent/members", REQUEST_TIMEOUT).text();
-                    return members.split("\"Status\":1", -1).length - 1 == alive;
-                });
+        await().until(() -> {
+            String members = agent.client().get("/v1/agent/members", REQUEST_TIMEOUT).text();
+            return members.split("\"Status\":1", -1).length - 1 == alive;
+        });
     }
 
     private static void register(AgentProcess agent, byte[] node) throws Exception {
@@ -117,22 +114,18 @@ final class RollingUpgradeIT {
 
     /** Transfers leadership to s2 and waits until it is the leader. */
     private static void transferLeadershipToS2(AgentProcess second) {
-        await().atMost(TIMEOUT)
-                .until(() -> {
-                    byte[] peers =
-                            second.client()
-                                    .get("/v1/operator/raft/configuration", REQUEST_TIMEOUT)
-                                    .body();
-                    for (JsonNode peer : Json.tree(peers).path("Servers")) {
-                        if (peer.path("Node").asText().equals("s2")) {
-                            String id = "-id=" + peer.path("ID").asText();
-                            return peer.path("Leader").asBoolean()
-                                    || second.cli("operator", "raft", "transfer-leader", id).exit()
-                                            < 0;
-                        }
-                    }
-                    return false;
-                });
+        await().until(() -> {
+            byte[] peers =
+                    second.client().get("/v1/operator/raft/configuration", REQUEST_TIMEOUT).body();
+            for (JsonNode peer : Json.tree(peers).path("Servers")) {
+                if (peer.path("Node").asText().equals("s2")) {
+                    String id = "-id=" + peer.path("ID").asText();
+                    return peer.path("Leader").asBoolean()
+                            || second.cli("operator", "raft", "transfer-leader", id).exit() < 0;
+                }
+            }
+            return false;
+        });
     }
 
     @Test
@@ -187,11 +180,10 @@ final class RollingUpgradeIT {
             // indexes.
             register(third, external);
             for (AgentProcess server : List.of(first, second, third)) {
-                await().atMost(TIMEOUT)
-                        .untilAsserted(() ->
-                                assertThat(readExternalNode(server))
-                                        .contains("\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}")
-                                        .isEqualTo(readExternalNode(third)));
+                await().untilAsserted(() ->
+                        assertThat(readExternalNode(server))
+                                .contains("\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}")
+                                .isEqualTo(readExternalNode(third)));
             }
             client.kill();
             client.command(Launcher.registry());
@@ -202,7 +194,6 @@ final class RollingUpgradeIT {
             // After a slow restart, the leader may briefly mark the client as failed.
             String passing = "/v1/health/service/web?passing";
             await().pollDelay(Duration.ZERO)
-                    .atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(client.client().get(passing, REQUEST_TIMEOUT).text())
                                     .contains("\"Node\":\"c1\""));
@@ -249,14 +240,13 @@ final class RollingUpgradeIT {
             for (AgentProcess agent : all) {
                 for (String datacenter : List.of("dc1", "dc2")) {
                     String path = "/v1/kv/site?raw&dc=" + datacenter;
-                    await().atMost(TIMEOUT)
-                            .until(() -> {
-                                RegistryClient.Response response =
-                                        agent.client().get(path, REQUEST_TIMEOUT);
-                                assertThat(response.isOk() ? response.text() : datacenter)
-                                        .isEqualTo(datacenter);
-                                return response.isOk();
-                            });
+                    await().until(() -> {
+                        RegistryClient.Response response =
+                                agent.client().get(path, REQUEST_TIMEOUT);
+                        assertThat(response.isOk() ? response.text() : datacenter)
+                                .isEqualTo(datacenter);
+                        return response.isOk();
+                    });
                 }
             }
         }

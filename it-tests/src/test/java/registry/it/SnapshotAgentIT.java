@@ -34,7 +34,6 @@ final class SnapshotAgentIT {
 
     private void awaitNewerSnapshot(Path newest) {
         Awaitility.await()
-                .atMost(TIMEOUT)
                 .until(() ->
                         !savedSnapshots().isEmpty() && !savedSnapshots().getLast().equals(newest));
     }
@@ -58,7 +57,6 @@ final class SnapshotAgentIT {
             agent.restart();
             awaitNewerSnapshot(newest);
             Awaitility.await()
-                    .atMost(TIMEOUT)
                     .until(() ->
                             agent.client()
                                     .get("/v1/agent/metrics", TIMEOUT)
@@ -68,7 +66,6 @@ final class SnapshotAgentIT {
             // extra one behind.
             Awaitility.await()
                     .pollDelay(Duration.ZERO)
-                    .atMost(TIMEOUT)
                     .untilAsserted(() -> assertThat(savedSnapshots()).hasSizeBetween(1, 3));
         }
         assertThat(
@@ -130,7 +127,6 @@ final class SnapshotAgentIT {
     private static void awaitUnconfirmedAttempt(Agent server) {
         int offset = server.log().length();
         Awaitility.await()
-                .atMost(TIMEOUT)
                 .until(() -> server.log().substring(offset).contains("no leader has confirmed"));
     }
 }

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.attribute.PosixFilePermission.OTHERS_EXECUTE;
 import static java.nio.file.attribute.PosixFilePermission.OTHERS_READ;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -128,7 +128,7 @@ final class SnapshotIT {
             byte[] another = "{\"Name\": \"new\"}".getBytes(UTF_8);
             client.client().put("/v1/agent/service/register", another, TIMEOUT);
             assertThat(server.client().upload("/v1/snapshot", saved).status()).isEqualTo(200);
-            await().atMost(Duration.ofSeconds(10))
+            awaitWakeUp()
                     .untilAsserted(() -> {
                         assertThat(passingInstances(server, "web")).isEqualTo("[]");
                         assertThat(passingInstances(server, "new")).contains("\"Node\":\"c\"");

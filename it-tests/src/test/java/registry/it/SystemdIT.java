@@ -61,37 +61,30 @@ final class SystemdIT {
                         .environment("NOTIFY_SOCKET", socket.toString())
                         .environment("WATCHDOG_USEC", "3000000")
                         .prepare()) {
-            await().atMost(TIMEOUT).until(() -> Files.exists(socket));
+            await().until(() -> Files.exists(socket));
             agent.restart();
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(notifications)
-                                    .content()
-                                    .contains("READY=1\n")
-                                    .contains(
-                                            "STATUS=leader n1, 1 server, 1 service\n",
-                                            "WATCHDOG=1\n"));
+            await().untilAsserted(() ->
+                    assertThat(notifications)
+                            .content()
+                            .contains("READY=1\n")
+                            .contains("STATUS=leader n1, 1 server, 1 service\n", "WATCHDOG=1\n"));
 
             agent.signal("HUP");
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(notifications)
-                                    .content()
-                                    .containsPattern(
-                                            "RELOADING=1 MONOTONIC_USEC=\\d+\n(.*\n)*READY=1\n"));
+            await().untilAsserted(() ->
+                    assertThat(notifications)
+                            .content()
+                            .containsPattern("RELOADING=1 MONOTONIC_USEC=\\d+\n(.*\n)*READY=1\n"));
             for (String invalidValue : List.of("1234567890", "SECRETSECRETSECRET")) {
                 Files.writeString(definitions, definitions("").replace("\"SECRET\"", invalidValue));
                 agent.signal("HUP");
             }
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(agent.log().split("reload failed", -1))
-                                    .hasSizeGreaterThanOrEqualTo(2));
+            await().untilAsserted(() ->
+                    assertThat(agent.log().split("reload failed", -1))
+                            .hasSizeGreaterThanOrEqualTo(2));
 
             agent.signal("TERM");
             assertThat(agent.awaitExit(TIMEOUT)).as("exit code after SIGTERM").isZero();
-            await().atMost(TIMEOUT)
-                    .untilAsserted(
+            await().untilAsserted(
                             () -> assertThat(notifications).content().contains("STOPPING=1\n"));
             assertThat(directory.resolve("logs/consul.log"))
                     .content()

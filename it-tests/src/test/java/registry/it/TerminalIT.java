@@ -39,7 +39,7 @@ final class TerminalIT {
         agent = AgentProcess.agent().denyByDefault("initial_management", TOKEN).start();
         cli("services", "register", "-name=web");
         cli("kv", "put", UNSAFE_KEY, "1");
-        await().atMost(TIMEOUT).until(() -> run("why", "web").exit() == 0);
+        await().until(() -> run("why", "web").exit() == 0);
     }
 
     @AfterAll
@@ -126,12 +126,11 @@ final class TerminalIT {
         Files.deleteIfExists(words);
         keyboard.write("registry " + typed + BEGINNING_OF_LINE + "printf >words '%s\\n' \r");
         keyboard.flush();
-        await().atMost(TIMEOUT).until(() -> Files.exists(words) && Files.size(words) > 0);
-        await().atMost(Duration.ofSeconds(10))
-                .untilAsserted(() ->
-                        assertThat(Files.readAllLines(words).stream().skip(1))
-                                .as(Files.readString(directory.resolve("screen")))
-                                .containsExactly(expected));
+        await().until(() -> Files.exists(words) && Files.size(words) > 0);
+        await().untilAsserted(() ->
+                assertThat(Files.readAllLines(words).stream().skip(1))
+                        .as(Files.readString(directory.resolve("screen")))
+                        .containsExactly(expected));
     }
 
     @Test

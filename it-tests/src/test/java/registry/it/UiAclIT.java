@@ -14,7 +14,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -24,7 +23,6 @@ import registry.api.json.Json;
  * Tests the web UI in Chromium against an agent with default-deny ACLs. The tests cover signing in,
  * lists that are filtered by ACLs, the forms for tokens, policies and roles, and accessibility.
  */
-@Timeout(120)
 final class UiAclIT {
     private static final String MANAGEMENT_TOKEN = "root";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

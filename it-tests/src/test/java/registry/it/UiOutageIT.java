@@ -5,19 +5,15 @@ import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import registry.test.Agent;
 import registry.test.TestCluster;
 
 /** Tests that the pages of the web UI agree with each other while servers fail. */
-@Timeout(300)
 final class UiOutageIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String CONFIG =
             """
             ui_config { enabled = true }
@@ -105,7 +101,7 @@ final class UiOutageIT {
     /** Waits until the outage is too long to be an ordinary election. */
     private static void awaitMinimumOutage() {
         Instant end = Instant.now().plusSeconds(5);
-        await().atMost(TIMEOUT).until(() -> Instant.now().isAfter(end));
+        await().until(() -> Instant.now().isAfter(end));
     }
 
     private static void awaitUnknownBar(Browser browser) {

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -35,7 +34,6 @@ import registry.api.json.Json;
  * Tests how the web UI displays the health summary. One agent cannot have every kind of problem, so
  * some tests replace the summary's response in the browser.
  */
-@Timeout(120)
 final class UiProblemsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

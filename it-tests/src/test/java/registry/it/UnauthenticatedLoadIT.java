@@ -218,13 +218,12 @@ final class UnauthenticatedLoadIT {
                 assertThat(latencyPercentile(agent, 100) - latencyPercentile(baseline, 100))
                         .isLessThan(3_000);
             }
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> {
-                        assertThat(FuzzIT.residentAfterCollection(server) - serverBefore)
-                                .isLessThan(32 * MIB);
-                        assertThat(FuzzIT.residentAfterCollection(client) - clientBefore)
-                                .isLessThan(32 * MIB);
-                    });
+            await().untilAsserted(() -> {
+                assertThat(FuzzIT.residentAfterCollection(server) - serverBefore)
+                        .isLessThan(32 * MIB);
+                assertThat(FuzzIT.residentAfterCollection(client) - clientBefore)
+                        .isLessThan(32 * MIB);
+            });
         }
     }
 

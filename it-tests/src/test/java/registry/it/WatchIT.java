@@ -69,13 +69,13 @@ final class WatchIT {
         Path seen = directory.resolve("seen");
         Path handler = script("echo \"$CONSUL_INDEX $(cat)\" >>" + seen);
         Process watch = watch("-type=key", "-key=watched/key", handler.toString());
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
+        await().untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
         assertThat(lines(seen).getFirst()).endsWith(" null");
 
         put("one");
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
+        await().untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
         put("two");
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(3));
+        await().untilAsserted(() -> assertThat(lines(seen)).hasSize(3));
         String last = lines(seen).getLast();
         JsonNode pair = JSON.readTree(last.substring(last.indexOf(' ')));
         assertThat(pair.get("Value").asText()).isEqualTo("dHdv");
@@ -100,9 +100,9 @@ final class WatchIT {
                         "-type=keyprefix",
                         "-prefix=watched/",
                         script("echo x >>" + seen + "; exit 9").toString());
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
+        await().untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
         put("one");
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
+        await().untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
         assertThat(watch.isAlive()).isTrue();
     }
 

@@ -12,7 +12,6 @@ import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -110,8 +109,7 @@ public final class CommandLine implements AutoCloseable {
         exchange.getRequestHeaders()
                 .forEach((name, values) -> headers.put(name, values.getFirst()));
         if (!awaitedError.isEmpty()) {
-            await().atMost(Duration.ofSeconds(30))
-                    .until(() -> err.toString(StandardCharsets.UTF_8).contains(awaitedError));
+            await().until(() -> err.toString(StandardCharsets.UTF_8).contains(awaitedError));
         }
         StubResponse response =
                 responses.getOrDefault(request, new StubResponse(404, "unexpected " + request));

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -48,16 +50,14 @@ final class ControllerDrainTest extends ControllerFixture {
         registry.putRaw("web", "w2", entry.formatted(2, "c", "warning"));
         start(web("health: warning"));
         awaitServing(20001, 20002);
-        await().atMost(15, SECONDS)
-                .untilAsserted(() ->
-                        assertThat(file())
-                                .contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));
+        await().untilAsserted(() ->
+                assertThat(file()).contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));
         registry.putRaw("web", "w1", entry.formatted(1, "_service_maintenance:w1", "critical"));
-        await().atMost(15, SECONDS).until(() -> server(20001).isDraining());
+        await().until(() -> server(20001).isDraining());
         registry.putRaw("web", "w2", entry.formatted(2, "c", "critical"));
         awaitServing(20001);
         registry.putRaw("web", "w1", entry.formatted(1, "c", "passing"));
-        await().atMost(15, SECONDS).until(() -> !server(20001).isDraining());
+        await().until(() -> !server(20001).isDraining());
     }
 
     /** The slot of a removed instance is not reused until its connections have closed. */
@@ -68,13 +68,15 @@ final class ControllerDrainTest extends ControllerFixture {
             start(web("on_empty: drop"));
             awaitUp(slow.port());
             CompletableFuture<String> response = sendSlowRequest();
-            await().atMost(15, SECONDS).until(() -> slow.requests() == 1);
+            await().until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
             awaitServing();
-            await().atMost(10, SECONDS).until(() -> server(slow.port()).sinceChange() >= 4);
+            await().until(() -> server(slow.port()).sinceChange() >= 4);
             slow.release();
-            assertThat(response.get(15, SECONDS)).startsWith("HTTP/1.1 200").endsWith("slow");
-            await().atMost(15, SECONDS).until(() -> server(1).isUnused());
+            assertThat(response.get(WAKEUP_SECONDS, SECONDS))
+                    .startsWith("HTTP/1.1 200")
+                    .endsWith("slow");
+            awaitWakeUp().until(() -> server(1).isUnused());
         }
     }
 
@@ -85,9 +87,9 @@ final class ControllerDrainTest extends ControllerFixture {
             start(web("on_empty: drop\ndrain: 2s\nbackend: [\"retries 0\"]"));
             awaitUp(slow.port());
             CompletableFuture<String> response = sendSlowRequest();
-            await().atMost(15, SECONDS).until(() -> slow.requests() == 1);
+            await().until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
-            assertThat(response.get(10, SECONDS)).doesNotStartWith("HTTP/1.1 200");
+            assertThat(response.get(WAKEUP_SECONDS, SECONDS)).doesNotStartWith("HTTP/1.1 200");
             slow.release();
         }
     }
@@ -101,8 +103,7 @@ final class ControllerDrainTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20003);
         registry.put("web", "w2", "127.0.0.1", 20004);
         awaitServing(20003, 20004);
-        await().atMost(15, SECONDS)
-                .untilAsserted(() -> assertThat(file()).contains(":20003 id", ":20004 id"));
+        await().untilAsserted(() -> assertThat(file()).contains(":20003 id", ":20004 id"));
         await().untilAsserted(() -> assertThat(status()).contains("\"reloads\": 0"));
     }
 
@@ -123,21 +124,19 @@ final class ControllerDrainTest extends ControllerFixture {
         registry.putRaw("web", "w2", entry.formatted(2, "passing"));
         awaitServing(20001, 20002);
         assertThat(server(20002).weight()).isEqualTo(10);
-        await().atMost(10, SECONDS)
-                .untilAsserted(
+        await().untilAsserted(
                         () -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
         // Restart HAProxy while the instance is in maintenance. The new HAProxy process then loads
         // the server with weight 0.
         registry.putRaw("web", "w2", entry.formatted(2, "critical"));
-        await().atMost(10, SECONDS).until(() -> file().contains(":20002 id 2 weight 0 "));
+        await().until(() -> file().contains(":20002 id 2 weight 0 "));
         MasterCli.Processes before = processes();
         before.workers().forEach(RealHaproxy::kill);
         RealHaproxy.kill(before.pid());
-        await().atMost(10, SECONDS).until(() -> masterPid() > 0 && masterPid() != before.pid());
+        await().until(() -> masterPid() > 0 && masterPid() != before.pid());
         awaitServing(20001, 20002);
         registry.putRaw("web", "w2", entry.formatted(2, "passing"));
-        await().atMost(15, SECONDS)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(() -> server(20002).weight() == 10 && !server(20002).isDraining());
     }
 
@@ -165,15 +164,13 @@ final class ControllerDrainTest extends ControllerFixture {
                     web(
                             "server_options: agent-check agent-inter 100ms agent-port "
                                     + agent.getLocalPort()));
-            await().atMost(15, SECONDS)
-                    .ignoreExceptions()
+            await().ignoreExceptions()
                     .until(() -> server(20001).isDraining() && server(20001).weight() == 50);
             registry.put("web", "w2", "127.0.0.1", 20002);
-            await().atMost(15, SECONDS)
-                    .ignoreExceptions()
+            await().ignoreExceptions()
                     .until(() -> server(20002).isDraining() && server(20002).weight() == 50);
             assertThat(serving("web")).containsExactly(20001, 20002);
-            await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
+            await().until(() -> status().contains("\"inSync\": true"));
             assertThat(server(20001).isDraining()).isTrue();
         }
     }

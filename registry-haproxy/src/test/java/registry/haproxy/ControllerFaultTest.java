@@ -1,11 +1,11 @@
 package registry.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.haproxy.RealHaproxy.SOCKET_TIMEOUT;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -43,13 +43,13 @@ final class ControllerFaultTest extends ControllerFixture {
             awaitUp(one.port(), two.port(), three.port());
             int before;
             try (var load = new LoadClient(frontend, 200)) {
-                await().atMost(10, SECONDS).until(() -> load.responsesFrom("two") > 50);
+                await().until(() -> load.responsesFrom("two") > 50);
                 two.kill();
                 before = load.sent();
-                await().atMost(10, SECONDS).until(() -> state("web", two.port()) == 0);
+                await().until(() -> state("web", two.port()) == 0);
                 System.out.println(
                         load.sent() - before + " requests until HAProxy marked the server as down");
-                await().atMost(10, SECONDS).until(() -> load.sent() > 600);
+                await().until(() -> load.sent() > 600);
                 load.close();
                 assertThat(load.failures()).isEmpty();
             }
@@ -73,10 +73,10 @@ final class ControllerFaultTest extends ControllerFixture {
             registry.putRaw("web", "w2", entry.formatted(2, one.port(), 1, "passing"));
             start(web(""));
             awaitServing(one.port());
-            await().atMost(15, SECONDS).until(() -> httpGet(frontend, "x", "/").endsWith("one"));
+            await().until(() -> httpGet(frontend, "x", "/").endsWith("one"));
             registry.putRaw("web", "w1", entry.formatted(1, one.port(), 0, "passing"));
             registry.putRaw("web", "w3", entry.formatted(3, one.port(), 1, "critical"));
-            await().atMost(15, SECONDS).until(() -> status().contains("n1/w3"));
+            await().until(() -> status().contains("n1/w3"));
             assertThat(httpGet(frontend, "x", "/")).endsWith("one");
         }
     }
@@ -95,12 +95,11 @@ final class ControllerFaultTest extends ControllerFixture {
                     web("")
                             + "b: {bind: '127.0.0.1:%d'}\nc: {bind: '127.0.0.1:%d'}"
                                     .formatted(RealHaproxy.freePort(), RealHaproxy.freePort()));
-            await().atMost(15, SECONDS).until(() -> httpGet(frontend, "x", "/").endsWith("one"));
+            await().until(() -> httpGet(frontend, "x", "/").endsWith("one"));
             registry.remove("b", "b1");
             registry.remove("c", "c1");
             registry.remove("web", "w1");
-            await().atMost(10, SECONDS)
-                    .until(() -> httpGet(frontend, "x", "/").startsWith("HTTP/1.1 503"));
+            await().until(() -> httpGet(frontend, "x", "/").startsWith("HTTP/1.1 503"));
         }
     }
 
@@ -166,22 +165,21 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "later", "127.0.0.1", 20011);
         awaitServing(20001, 20008, 20011, 20012, 20013, 20014);
         assertThat(RealHaproxy.isListening(injectedPort)).isFalse();
-        await().atMost(15, SECONDS)
-                .untilAsserted(() ->
-                        assertThat(status())
-                                .contains(
-                                        "n1/newline",
-                                        "n1/semicolon",
-                                        "n1/quotes",
-                                        "n1/name",
-                                        "n1/zero",
-                                        "n1/high",
-                                        "n1/any",
-                                        "n1/octal",
-                                        "n1/xxxxx",
-                                        "is too long: 70000 characters",
-                                        "n1/\\\\u0000\\\\u001b[2J",
-                                        "n1/line\\\\nbreak"));
+        await().untilAsserted(() ->
+                assertThat(status())
+                        .contains(
+                                "n1/newline",
+                                "n1/semicolon",
+                                "n1/quotes",
+                                "n1/name",
+                                "n1/zero",
+                                "n1/high",
+                                "n1/any",
+                                "n1/octal",
+                                "n1/xxxxx",
+                                "is too long: 70000 characters",
+                                "n1/\\\\u0000\\\\u001b[2J",
+                                "n1/line\\\\nbreak"));
     }
 
     @Test
@@ -195,21 +193,17 @@ final class ControllerFaultTest extends ControllerFixture {
             registry.put("web", "w3", "127.0.0.1", two.port());
             registry.remove("web", "w1");
             awaitServing(one.port(), two.port());
-            await().atMost(15, SECONDS)
-                    .untilAsserted(() ->
-                            assertThat(file())
-                                    .contains(":" + two.port() + " id")
-                                    .doesNotContain(":20001"));
+            await().untilAsserted(() ->
+                    assertThat(file()).contains(":" + two.port() + " id").doesNotContain(":20001"));
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
             RealHaproxy.kill(before.pid());
-            await().atMost(10, SECONDS).until(() -> masterPid() > 0 && masterPid() != before.pid());
-            await().atMost(10, SECONDS).until(() -> RealHaproxy.isListening(frontend));
+            await().until(() -> masterPid() > 0 && masterPid() != before.pid());
+            await().until(() -> RealHaproxy.isListening(frontend));
             awaitUp(one.port(), two.port());
             try (var load = new LoadClient(frontend, 100)) {
-                await().atMost(10, SECONDS)
-                        .until(() ->
-                                load.responsesFrom("one") > 10 && load.responsesFrom("two") > 10);
+                await().until(() ->
+                        load.responsesFrom("one") > 10 && load.responsesFrom("two") > 10);
                 load.close();
                 assertThat(load.failures()).isEmpty();
             }
@@ -222,30 +216,27 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         controller = new HaproxyController(config(web("")), false, Redirect.DISCARD);
         controller.start();
-        await().atMost(10, SECONDS).until(() -> Files.exists(directory.resolve("haproxy.cfg")));
+        await().until(() -> Files.exists(directory.resolve("haproxy.cfg")));
         Process first = startHaproxy();
         try {
             awaitServing(20001);
             registry.put("web", "w2", "127.0.0.1", 20002);
             awaitServing(20001, 20002);
-            await().atMost(15, SECONDS)
-                    .untilAsserted(() -> assertThat(file()).contains(":20002 id"));
+            await().untilAsserted(() -> assertThat(file()).contains(":20002 id"));
         } finally {
             first.destroy();
             first.waitFor();
         }
         registry.remove("web", "w1");
-        await().atMost(15, SECONDS)
-                .untilAsserted(() -> assertThat(file()).doesNotContain(":20001"));
+        await().untilAsserted(() -> assertThat(file()).doesNotContain(":20001"));
         Process second = startHaproxy();
         try {
-            await().atMost(15, SECONDS).until(() -> !serving("web").contains(-1));
+            await().until(() -> !serving("web").contains(-1));
             assertThat(serving("web")).containsExactly(20002);
             long before = loadedVersion();
             controller.updateConfig(
                     config(web("backend: [\"http-response set-header X-Other 1\"]")));
-            await().atMost(10, SECONDS)
-                    .until(() -> loadedVersion() > 0 && loadedVersion() != before);
+            await().until(() -> loadedVersion() > 0 && loadedVersion() != before);
         } finally {
             second.destroy();
             second.waitFor();
@@ -272,7 +263,7 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001);
         long before = loadedVersion();
         controller.updateConfig(config(web("backend: [\"unheard-of keyword\"]")));
-        await().atMost(15, SECONDS).until(() -> status().contains("unknown keyword"));
+        await().until(() -> status().contains("unknown keyword"));
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
         assertThat(loadedVersion()).isEqualTo(before);
@@ -293,22 +284,22 @@ final class ControllerFaultTest extends ControllerFixture {
                                     + "other:\n  bind: 127.0.0.1:"
                                     + portInUse.getLocalPort()
                                     + "\n"));
-            await().atMost(15, SECONDS).until(() -> status().contains("could not load"));
+            await().until(() -> status().contains("could not load"));
             assertThat(file()).doesNotContain("frontend other");
         }
         assertThat(loadedVersion()).isEqualTo(before);
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
         controller.updateConfig(config(web("")));
-        await().atMost(10, SECONDS).until(() -> status().contains("\"problem\": null"));
+        awaitWakeUp().until(() -> status().contains("\"problem\": null"));
     }
 
     @Test
     void reportsMasterSocketThatIsMissing() throws Exception {
         start(web(""));
-        await().atMost(30, SECONDS).until(() -> status().contains("\"inSync\": true"));
+        await().until(() -> status().contains("\"inSync\": true"));
         Files.delete(directory.resolve("master.sock"));
-        await().atMost(15, SECONDS).until(() -> status().contains("master is not responding"));
+        await().until(() -> status().contains("master is not responding"));
     }
 
     @Test
@@ -328,18 +319,15 @@ final class ControllerFaultTest extends ControllerFixture {
         start(web("frontend: [maxconn 1]"));
         awaitServing(20001);
         try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
-            await().atMost(10, SECONDS)
-                    .until(() ->
-                            status().contains("all 1 connections of frontend web:in are in use"));
+            await().until(() ->
+                    status().contains("all 1 connections of frontend web:in are in use"));
             assertThat(client.isConnected()).isTrue();
         }
         RealHaproxy.send(directory.resolve("ha.sock"), "disable frontend web:in");
-        await().atMost(10, SECONDS)
-                .until(() ->
-                        status().contains(
-                                        "frontend web:in is not accepting connections: status PAUSED"));
+        await().until(() ->
+                status().contains("frontend web:in is not accepting connections: status PAUSED"));
         RealHaproxy.send(directory.resolve("ha.sock"), "enable frontend web:in");
-        await().atMost(10, SECONDS).until(() -> status().contains("\"problem\": null"));
+        await().until(() -> status().contains("\"problem\": null"));
     }
 
     @Test
@@ -347,13 +335,12 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
-        await().atMost(15, SECONDS).until(() -> masterPid() > 0);
+        await().until(() -> masterPid() > 0);
         Files.delete(directory.resolve("ha.sock"));
         registry.put("web", "w2", "127.0.0.1", 20002);
-        await().atMost(10, SECONDS)
-                .until(() -> throughMaster("@1 show servers state web").contains(" 20002 "));
+        await().until(() -> throughMaster("@1 show servers state web").contains(" 20002 "));
         controller.updateConfig(config(web("backend: [\"http-response set-header X-Other 1\"]")));
-        await().atMost(10, SECONDS).until(() -> status().contains("\"reloads\": 1"));
+        await().until(() -> status().contains("\"reloads\": 1"));
     }
 
     private String throughMaster(String command) throws IOException {
@@ -370,7 +357,7 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
-        await().atMost(15, SECONDS).until(() -> masterPid() > 0);
+        await().until(() -> masterPid() > 0);
         long pid = masterPid();
         controller.detach();
         registry.put("web", "w2", "127.0.0.1", 20002);
@@ -378,7 +365,7 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001, 20002);
         assertThat(masterPid()).isEqualTo(pid);
         RealHaproxy.kill(pid);
-        await().atMost(10, SECONDS).until(() -> masterPid() > 0 && masterPid() != pid);
+        await().until(() -> masterPid() > 0 && masterPid() != pid);
         awaitServing(20001, 20002);
     }
 
@@ -405,23 +392,22 @@ final class ControllerFaultTest extends ControllerFixture {
                             Redirect.appendTo(directory.resolve("haproxy.log").toFile()));
             controller.start();
             awaitServing(20001);
-            await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
+            await().until(() -> !controller.report().hasNonNull("problem"));
             assertThatThrownBy(() -> Files.write(disk.resolve("filler"), new byte[1 << 20]))
                     .hasMessageContaining("No space left");
             registry.put("web", "w2", "127.0.0.1", 20002);
             awaitServing(20001, 20002);
-            await().atMost(10, SECONDS)
-                    .until(() ->
-                            controller.report().path("problem").asText().contains("No space left"));
+            await().until(() ->
+                    controller.report().path("problem").asText().contains("No space left"));
             // Kill HAProxy while the disk is full. The controller must restart it with the
             // outdated configuration file.
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
             RealHaproxy.kill(before.pid());
-            await().atMost(10, SECONDS).until(() -> masterPid() > 0 && masterPid() != before.pid());
+            await().until(() -> masterPid() > 0 && masterPid() != before.pid());
             awaitServing(20001, 20002);
             Files.delete(disk.resolve("filler"));
-            await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
+            awaitWakeUp().until(() -> !controller.report().hasNonNull("problem"));
             await().untilAsserted(() -> {
                 assertThat(Files.readString(disk.resolve("haproxy.cfg"))).contains(":20002 id");
                 assertThat(Files.readString(disk.resolve("data/last-good.json"))).contains("20002");
@@ -451,18 +437,13 @@ final class ControllerFaultTest extends ControllerFixture {
         start(web(""));
         awaitServing(20001);
         Long worker = processes().workers().iterator().next();
-        await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
+        await().until(() -> !controller.report().hasNonNull("problem"));
         assertThat(succeeds("kill", "-STOP", worker.toString())).isTrue();
-        await().atMost(10, SECONDS)
-                .until(() ->
-                        controller
-                                .report()
-                                .path("problem")
-                                .asText()
-                                .contains("HAProxy is not responding"));
+        await().until(() ->
+                controller.report().path("problem").asText().contains("HAProxy is not responding"));
         assertThat(controller.report().toString()).contains("HAProxy is not responding");
         assertThat(succeeds("kill", "-CONT", worker.toString())).isTrue();
-        await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
+        await().until(() -> !controller.report().hasNonNull("problem"));
     }
 
     /** Returns a configuration with null settings, which makes the reconciler crash. */
@@ -504,7 +485,7 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001);
         long pid = processes().pid();
         controller.updateConfig(crashingConfig());
-        await().atMost(10, SECONDS).until(controller::hasFailed);
+        await().until(controller::hasFailed);
         controller.updateConfig(config(web("")));
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);

@@ -1,8 +1,8 @@
 package registry.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,7 +49,7 @@ final class ControllerFilesTest extends ControllerFixture {
                                     "  entrance:\n    frontend: use_backend acme if { path_beg /.well-known/ }\n");
             start(ConfigReader.parse(directory.resolve("in.yaml"), text));
             awaitUp(one.port());
-            await().atMost(10, SECONDS).until(() -> httpGet(frontend, "a", "/x").endsWith("one"));
+            await().until(() -> httpGet(frontend, "a", "/x").endsWith("one"));
             assertThat(httpGet(sharedFrontend, "b", "/")).endsWith("one");
             assertThat(httpGet(frontend, "a", "/.well-known/1")).endsWith("challenge");
             assertThat(httpGet(frontend, "a", "/")).startsWith("HTTP/1.1 404").endsWith("no route");
@@ -71,7 +71,7 @@ final class ControllerFilesTest extends ControllerFixture {
                 .containsExactly("data_dir", "haproxy.socket", "haproxy.state_file");
 
         controller.updateConfig(changed);
-        await().atMost(30, SECONDS).until(() -> file().contains("balance leastconn"));
+        await().until(() -> file().contains("balance leastconn"));
         assertThat(file()).doesNotContain(directory.resolve("moved").toString());
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
@@ -91,7 +91,7 @@ final class ControllerFilesTest extends ControllerFixture {
         Files.move(renewed, certificate, StandardCopyOption.REPLACE_EXISTING);
         // Certificates are checked once a minute and whenever the configuration is reloaded.
         controller.updateConfig(config(service));
-        await().atMost(15, SECONDS)
+        awaitWakeUp()
                 .until(() -> !serial(certificate).isEmpty() && !serial(certificate).equals(before));
     }
 

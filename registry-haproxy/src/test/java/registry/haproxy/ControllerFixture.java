@@ -1,10 +1,11 @@
 package registry.haproxy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.haproxy.RealHaproxy.SOCKET_TIMEOUT;
+import static registry.testsupport.Waits.WAIT_MILLIS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -144,7 +145,7 @@ abstract class ControllerFixture {
     }
 
     void awaitServing(Integer... ports) {
-        await().atMost(15, SECONDS)
+        awaitWakeUp()
                 .pollInterval(Duration.ofMillis(10))
                 .untilAsserted(() -> assertThat(serving("web")).containsExactlyInAnyOrder(ports));
     }
@@ -172,7 +173,7 @@ abstract class ControllerFixture {
     }
 
     void awaitServer(int port, Predicate<Slot> condition) {
-        await().atMost(30, SECONDS).ignoreExceptions().until(() -> server(port), condition);
+        await().ignoreExceptions().until(() -> server(port), condition);
     }
 
     /**
@@ -180,8 +181,7 @@ abstract class ControllerFixture {
      * haproxy.cfg refers to.
      */
     void awaitSavedState(int port, Predicate<Slot> condition) {
-        await().atMost(30, SECONDS)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(
                         () -> {
                             String name =
@@ -198,15 +198,13 @@ abstract class ControllerFixture {
     void reload() throws IOException {
         Set<Long> before = processes().workers();
         master().reload();
-        await().atMost(15, SECONDS)
-                .until(() ->
-                        processes().workers().stream().noneMatch(before::contains)
-                                && loadedVersion() > 0);
+        await().until(() ->
+                processes().workers().stream().noneMatch(before::contains) && loadedVersion() > 0);
     }
 
     Socket connect() throws IOException {
         var client = new Socket(InetAddress.getLoopbackAddress(), frontend);
-        client.setSoTimeout(30_000);
+        client.setSoTimeout(WAIT_MILLIS);
         return client;
     }
 
@@ -292,13 +290,12 @@ abstract class ControllerFixture {
      */
     CompletableFuture<String> sendSlowRequestTo(BackendServer backend) {
         var response = new AtomicReference<>(sendSlowRequest());
-        await().atMost(15, SECONDS)
-                .until(() -> {
-                    if (backend.requests() == 0 && response.get().isDone()) {
-                        response.set(sendSlowRequest());
-                    }
-                    return backend.requests() == 1;
-                });
+        await().until(() -> {
+            if (backend.requests() == 0 && response.get().isDone()) {
+                response.set(sendSlowRequest());
+            }
+            return backend.requests() == 1;
+        });
         return response.get();
     }
 

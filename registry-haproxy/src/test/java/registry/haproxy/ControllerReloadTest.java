@@ -1,8 +1,8 @@
 package registry.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -120,9 +120,8 @@ final class ControllerReloadTest extends ControllerFixture {
                 assertThat(request(client, "/", "User: alice\r\n")).endsWith("one");
             }
             controller.updateConfig(config(service + "  slots: 16"));
-            await().atMost(30, SECONDS).until(() -> status().contains("\"reloads\": 1"));
-            await().atMost(30, SECONDS)
-                    .until(
+            await().until(() -> status().contains("\"reloads\": 1"));
+            await().until(
                             () ->
                                     RealHaproxy.send(directory.resolve("ha.sock"), "show table web")
                                             .orElse(""),
@@ -157,8 +156,7 @@ final class ControllerReloadTest extends ControllerFixture {
                       drain: 1s
                     """
                             .formatted(frontend, draining));
-            await().atMost(15, SECONDS)
-                    .until(() -> serving("db").size() == 2 && serving("drained").size() == 2);
+            await().until(() -> serving("db").size() == 2 && serving("drained").size() == 2);
             for (int port : List.of(frontend, draining)) {
                 List<Socket> clients = List.of(connect(port, "one"), connect(port, "two"));
                 reload();
@@ -182,7 +180,7 @@ final class ControllerReloadTest extends ControllerFixture {
                     Socket stays = connect(frontend, "two")) {
                 reload();
                 registry.remove("web", "w1");
-                await().atMost(15, SECONDS).until(() -> !file().contains(":" + one.port() + " "));
+                awaitWakeUp().until(() -> !file().contains(":" + one.port() + " "));
                 // Reload again. The new worker has no server for the removed instance, so the
                 // restarted controller can learn about that instance only from an old worker.
                 reload();

@@ -1,6 +1,5 @@
 package registry.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -33,10 +32,9 @@ final class DescriptorLimitTest extends ControllerFixture {
 
         start(ConfigReader.parse(directory.resolve("input.yaml"), text));
 
-        await().atMost(60, SECONDS).until(() -> loadedVersion() > 0);
+        await().until(() -> loadedVersion() > 0);
         // If the registry responds late, HAProxy starts with fewer slots and is then reloaded.
-        await().atMost(60, SECONDS)
-                .untilAsserted(() -> assertThat(file()).contains("server srv200 "));
+        await().untilAsserted(() -> assertThat(file()).contains("server srv200 "));
         assertThat(file()).doesNotContain("server srv201 ");
     }
 }

@@ -1,7 +1,6 @@
 package registry.haproxy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -34,11 +33,10 @@ final class FrozenWorkerTest extends ControllerFixture {
                 long worker = processes().workers().iterator().next();
                 clients.put(worker, connectToWriter());
                 master().reload();
-                await().atMost(60, SECONDS)
-                        .until(() ->
-                                processes().old().contains(worker)
-                                        && !processes().workers().isEmpty()
-                                        && loadedVersion() > 0);
+                await().until(() ->
+                        processes().old().contains(worker)
+                                && !processes().workers().isEmpty()
+                                && loadedVersion() > 0);
             }
 
             // Freeze the old worker that registry-haproxy queries first. The other old worker must
@@ -54,13 +52,13 @@ final class FrozenWorkerTest extends ControllerFixture {
                                 .endsWith("one");
                     }
                 }
-                await().atMost(60, SECONDS).until(() -> controller.report().hasNonNull("problem"));
+                await().until(() -> controller.report().hasNonNull("problem"));
                 assertThat(serving("web")).isEmpty();
             } finally {
                 signal("-CONT", frozen);
             }
 
-            await().atMost(60, SECONDS).until(() -> serving("web").equals(Set.of(second.port())));
+            await().until(() -> serving("web").equals(Set.of(second.port())));
             for (Socket client : clients.values()) {
                 client.close();
             }

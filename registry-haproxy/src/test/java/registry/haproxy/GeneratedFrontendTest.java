@@ -1,6 +1,5 @@
 package registry.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -63,14 +62,13 @@ final class GeneratedFrontendTest extends ControllerFixture {
                                     "x-forwarded-for: 192.0.2.1",
                                     "x-forwarded-proto: https");
                 }
-                await().atMost(15, SECONDS)
-                        .untilAsserted(() ->
-                                assertThat(Files.readAllLines(directory.resolve("haproxy.log")))
-                                        .filteredOn(line -> line.contains("\"GET /"))
-                                        .hasSize(2 * paths.size())
-                                        .allMatch(line ->
-                                                line.contains("/forwarded")
-                                                        == line.contains("web/forward:web:in")));
+                await().untilAsserted(() ->
+                        assertThat(Files.readAllLines(directory.resolve("haproxy.log")))
+                                .filteredOn(line -> line.contains("\"GET /"))
+                                .hasSize(2 * paths.size())
+                                .allMatch(line ->
+                                        line.contains("/forwarded")
+                                                == line.contains("web/forward:web:in")));
             }
         }
     }
@@ -98,7 +96,7 @@ final class GeneratedFrontendTest extends ControllerFixture {
                                 "  entrance:\n",
                                 "  entrance:\n    redirect_https: " + setting + "\n");
         start(ConfigReader.parse(directory.resolve("in.yaml"), text));
-        await().atMost(30, SECONDS).until(() -> loadedVersion() > 0);
+        await().until(() -> loadedVersion() > 0);
         assertThat(httpGet(sharedFrontend, "a.example:8080", "/x?y=1"))
                 .startsWith("HTTP/1.1 308")
                 .contains("location: " + location + "\r\n");

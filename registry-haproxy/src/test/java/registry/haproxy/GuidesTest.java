@@ -1,8 +1,8 @@
 package registry.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -48,7 +48,7 @@ final class GuidesTest extends ControllerFixture {
     private ControllerConfig follow(Recipe recipe) throws IOException {
         ControllerConfig config = recipe.install(directory, registry.uri());
         start(config);
-        await().atMost(60, SECONDS).until(() -> controller.report().path("inSync").asBoolean());
+        await().until(() -> controller.report().path("inSync").asBoolean());
         return config;
     }
 
@@ -66,8 +66,7 @@ final class GuidesTest extends ControllerFixture {
                                     .frontends()
                                     .getFirst()
                                     .bind());
-            await().atMost(60, SECONDS)
-                    .pollInSameThread()
+            await().pollInSameThread()
                     .pollInterval(Duration.ofMillis(1))
                     .until(() -> httpGet(port, "x", "/").startsWith("HTTP/1.1 429"));
             assertThat(shop.requests()).isGreaterThanOrEqualTo(100);
@@ -93,8 +92,7 @@ final class GuidesTest extends ControllerFixture {
                                     .frontends()
                                     .getFirst()
                                     .bind());
-            await().atMost(60, SECONDS)
-                    .until(() -> httpGet(port, "x", "/api/users/7?a=b").endsWith("users"));
+            await().until(() -> httpGet(port, "x", "/api/users/7?a=b").endsWith("users"));
             assertThat(users.lastRequest()).startsWith("GET /7?a=b ");
             assertThat(httpGet(port, "x", "/api/users2")).startsWith("HTTP/1.1 404");
         }
@@ -113,8 +111,7 @@ final class GuidesTest extends ControllerFixture {
             String url =
                     "https://127.0.0.1:"
                             + serve(new Recipe(recipe.title(), recipe.yaml(), template));
-            await().atMost(60, SECONDS)
-                    .until(() -> curl("-u", "alice:secret", url).equals("admin 200"));
+            await().until(() -> curl("-u", "alice:secret", url).equals("admin 200"));
             assertThat(admin.lastRequest()).doesNotContainIgnoringCase("authorization");
             assertThat(curl("-u", "alice:wrong", url)).endsWith(" 401");
             assertThat(curl(url)).endsWith(" 401");
@@ -144,10 +141,9 @@ final class GuidesTest extends ControllerFixture {
         String url =
                 "http://127.0.0.1:"
                         + serve(Recipe.of("haproxy-setup.md", Recipe.PROXY_PROTOCOL).getFirst());
-        await().atMost(60, SECONDS)
-                .until(() ->
-                        curl("--haproxy-protocol", "--interface", "127.0.0.2", url)
-                                .equals("127.0.0.2 200"));
+        await().until(() ->
+                curl("--haproxy-protocol", "--interface", "127.0.0.2", url)
+                        .equals("127.0.0.2 200"));
         assertThat(curl(url)).as("status without a PROXY header").isEqualTo(" 000");
     }
 
@@ -157,8 +153,7 @@ final class GuidesTest extends ControllerFixture {
         startInstance("orders", "proto h2", "%[req.ver]");
         String url =
                 "https://127.0.0.1:" + serve(Recipe.of("haproxy-setup.md", Recipe.GRPC).getFirst());
-        await().atMost(60, SECONDS)
-                .untilAsserted(
+        await().untilAsserted(
                         () -> assertThat(curl("-i", url)).startsWith("HTTP/2").endsWith("2.0 200"));
     }
 
@@ -271,8 +266,7 @@ final class GuidesTest extends ControllerFixture {
                             + options);
             controller.updateConfig(config.with(config.services(), List.of()));
             BigInteger first =
-                    await().atMost(60, SECONDS)
-                            .ignoreExceptions()
+                    await().ignoreExceptions()
                             .until(
                                     () -> get(https, SITE),
                                     reply -> reply.response().endsWith("shop"))
@@ -293,7 +287,7 @@ final class GuidesTest extends ControllerFixture {
             try {
                 run("certbot renew --force-renewal --no-random-sleep-on-renew" + options);
                 controller.updateConfig(config.with(config.services(), List.of()));
-                await().atMost(60, SECONDS).until(() -> !get(https, SITE).serial().equals(first));
+                await().until(() -> !get(https, SITE).serial().equals(first));
             } finally {
                 stopped.set(true);
             }
@@ -321,8 +315,7 @@ final class GuidesTest extends ControllerFixture {
         spawn(
                 "env PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 PEBBLE_AUTHZREUSE=0 pebble -config pebble.json -dnsserver "
                         + nameServer);
-        await().atMost(60, SECONDS)
-                .until(() -> RealHaproxy.isListening(acme) && RealHaproxy.isListening(management));
+        await().until(() -> RealHaproxy.isListening(acme) && RealHaproxy.isListening(management));
         return "https://127.0.0.1:" + acme + "/dir";
     }
 
@@ -353,7 +346,7 @@ final class GuidesTest extends ControllerFixture {
                 (SSLSocket)
                         context.getSocketFactory()
                                 .createSocket(InetAddress.getLoopbackAddress(), port)) {
-            socket.setSoTimeout(30_000);
+            socket.setSoTimeout(WAIT_MILLIS);
             SSLParameters parameters = socket.getSSLParameters();
             parameters.setServerNames(List.of(new SNIHostName(name)));
             socket.setSSLParameters(parameters);

@@ -1,7 +1,6 @@
 package registry.haproxy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -31,11 +30,8 @@ final class HaproxyControllerTest extends ControllerFixture {
         awaitServing(20001, 20002, 20003);
         registry.remove("web", "w1");
         awaitServing(20002, 20003);
-        await().atMost(15, SECONDS)
-                .untilAsserted(() ->
-                        assertThat(file())
-                                .contains(":20002 id", ":20003 id")
-                                .doesNotContain(":20001"));
+        await().untilAsserted(() ->
+                assertThat(file()).contains(":20002 id", ":20003 id").doesNotContain(":20001"));
     }
 
     @Test
@@ -52,12 +48,10 @@ final class HaproxyControllerTest extends ControllerFixture {
             registry.put("shop", "s", "127.0.0.1", shop.port());
             registry.put("blog", "b", "127.0.0.1", blog.port());
             start(routed("[shop.example.org]", "[/]", "[\"*.blog.example.org\"]", "[/]"));
-            await().atMost(15, SECONDS)
-                    .until(() -> httpGet("shop.example.org:80", "/x").endsWith("shop"));
-            await().atMost(15, SECONDS)
-                    .until(() -> httpGet("A.Blog.example.org", "/").endsWith("blog"));
+            await().until(() -> httpGet("shop.example.org:80", "/x").endsWith("shop"));
+            await().until(() -> httpGet("A.Blog.example.org", "/").endsWith("blog"));
             assertThat(httpGet("other.example.org", "/")).startsWith("HTTP/1.1 404");
-            await().atMost(15, SECONDS).until(() -> masterPid() > 0);
+            await().until(() -> masterPid() > 0);
             long before = loadedVersion();
             controller.updateConfig(
                     config(
@@ -66,8 +60,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                                     "[/]",
                                     "[shop.example.org, \"*\"]",
                                     "[/blog]")));
-            await().atMost(15, SECONDS)
-                    .until(() -> httpGet("shop.example.org", "/blog").endsWith("blog"));
+            await().until(() -> httpGet("shop.example.org", "/blog").endsWith("blog"));
             assertThat(httpGet("shop.example.org", "/blog/x?y=1")).endsWith("blog");
             assertThat(httpGet("shop.example.org", "/blogs")).endsWith("shop");
             // The controller deletes the old route after it has added the new ones.
@@ -75,18 +68,15 @@ final class HaproxyControllerTest extends ControllerFixture {
             assertThat(httpGet("a.blog.example.org", "/blog")).endsWith("blog");
             controller.updateConfig(
                     config(routed("[\"*\"]", "[/blog]", "[never.example.org]", "[/]")));
-            await().atMost(15, SECONDS).until(() -> httpGet("x", "/blog").endsWith("shop"));
+            await().until(() -> httpGet("x", "/blog").endsWith("shop"));
             assertThat(loadedVersion()).isEqualTo(before);
             Path routes = directory.resolve("data/routes-entrance.map");
-            await().atMost(15, SECONDS)
-                    .until(() ->
-                            Files.readString(routes)
-                                    .equals("*/blog/ shop\nnever.example.org/ blog\n"));
+            await().until(() ->
+                    Files.readString(routes).equals("*/blog/ shop\nnever.example.org/ blog\n"));
             // The controller must remove an entry that was added manually, so that HAProxy's map
             // matches the map file again.
             RealHaproxy.send(directory.resolve("ha.sock"), "add map " + routes + " evil/ blog");
-            await().atMost(15, SECONDS)
-                    .until(() -> httpGet("evil", "/").startsWith("HTTP/1.1 404"));
+            await().until(() -> httpGet("evil", "/").startsWith("HTTP/1.1 404"));
             assertThat(status()).contains("\"reloads\": 0");
         }
     }
@@ -111,24 +101,22 @@ final class HaproxyControllerTest extends ControllerFixture {
         registry.put("web", "bad", "nowhere", 20001);
         start(web(""));
         awaitServing(20001);
-        await().atMost(10, SECONDS)
-                .untilAsserted(() ->
-                        assertThat(getFromMetricsServer("/metrics"))
-                                .startsWith("200 # HELP registry_haproxy_in_sync ")
-                                .contains(
-                                        "\nregistry_haproxy_in_sync 1\n",
-                                        "# TYPE registry_haproxy_reloads_total counter\n",
-                                        "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
-                                        "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
-                                        "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n"));
+        await().untilAsserted(() ->
+                assertThat(getFromMetricsServer("/metrics"))
+                        .startsWith("200 # HELP registry_haproxy_in_sync ")
+                        .contains(
+                                "\nregistry_haproxy_in_sync 1\n",
+                                "# TYPE registry_haproxy_reloads_total counter\n",
+                                "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
+                                "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
+                                "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n"));
         assertThat(getFromMetricsServer("/health")).startsWith("404");
         registry.stop();
-        await().atMost(10, SECONDS)
-                .until(() ->
-                        getFromMetricsServer("/metrics")
-                                .contains("service_query_failed{service=\"web\"} 1"));
+        await().until(() ->
+                getFromMetricsServer("/metrics")
+                        .contains("service_query_failed{service=\"web\"} 1"));
         controller.updateConfig(config(web("backend: [\"unheard-of keyword\"]")));
-        await().atMost(10, SECONDS).until(() -> status().contains("unknown keyword"));
+        await().until(() -> status().contains("unknown keyword"));
         // Simulate a DNS rebinding attack from a web page.
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), metricsPort)) {
             String request =
@@ -166,16 +154,14 @@ final class HaproxyControllerTest extends ControllerFixture {
                     registry.tag(name, "public");
                 }
                 registry.tag("hidden", "private");
-                await().atMost(15, SECONDS)
-                        .until(() ->
-                                httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
-                await().atMost(10, SECONDS)
-                        .untilAsserted(() ->
-                                assertThat(status())
-                                        .contains(
-                                                "taken: haproxy -c: ",
-                                                "x y\\\\nlisten evil: name is not a valid",
-                                                "%[src]: name is not a valid"));
+                await().until(() ->
+                        httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
+                await().untilAsserted(() ->
+                        assertThat(status())
+                                .contains(
+                                        "taken: haproxy -c: ",
+                                        "x y\\\\nlisten evil: name is not a valid",
+                                        "%[src]: name is not a valid"));
                 load.close();
                 assertThat(load.failures()).isEmpty();
                 // After a reload, the old worker's frontends are stopped. The status must not
@@ -191,8 +177,7 @@ final class HaproxyControllerTest extends ControllerFixture {
             start(
                     ConfigReader.parse(
                             directory.resolve("input.yaml"), text.replace("listen:", "#")));
-            await().atMost(15, SECONDS)
-                    .until(() -> httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
+            await().until(() -> httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
         }
     }
 
@@ -218,10 +203,10 @@ final class HaproxyControllerTest extends ControllerFixture {
                       server_tls: {ca: ca.pem, name: %s}
                     """;
             start(services.formatted(inner, frontend, "localhost"));
-            await().atMost(15, SECONDS).until(() -> httpGet("x", "/").endsWith("one"));
+            await().until(() -> httpGet("x", "/").endsWith("one"));
             controller.updateConfig(
                     config(services.formatted(inner, frontend, "other.example.org")));
-            await().atMost(10, SECONDS).until(() -> httpGet("x", "/").startsWith("HTTP/1.1 503"));
+            await().until(() -> httpGet("x", "/").startsWith("HTTP/1.1 503"));
         }
     }
 }

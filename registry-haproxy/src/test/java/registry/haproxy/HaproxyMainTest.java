@@ -3,6 +3,7 @@ package registry.haproxy;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -100,19 +101,18 @@ class HaproxyMainTest {
         command.environment().put("SITE", "north");
         Process haproxy = command.start();
         try {
-            await().atMost(10, SECONDS)
-                    .until(() ->
-                            RealHaproxy.send(directory.resolve("m.sock"), "@1 show info")
-                                    .orElse("")
-                                    .contains("Pid: "));
+            await().until(() ->
+                    RealHaproxy.send(directory.resolve("m.sock"), "@1 show info")
+                            .orElse("")
+                            .contains("Pid: "));
             try (var controller =
                     new HaproxyController(
                             ConfigReader.read(directory.resolve("in.yaml")),
                             false,
                             Redirect.DISCARD)) {
                 controller.start();
-                await().atMost(15, SECONDS).until(() -> RealHaproxy.isListening(frontend));
-                await().atMost(15, SECONDS).until(() -> execute("status") == 0);
+                await().until(() -> RealHaproxy.isListening(frontend));
+                await().until(() -> execute("status") == 0);
                 assertThat(execute("check")).isZero();
                 assertThat(ControllerFixture.httpGet(other, "x", "/")).contains("x-site: north");
             }
@@ -174,22 +174,18 @@ class HaproxyMainTest {
                 services + "frontends: {all: {bind: '127.0.0.1:" + RealHaproxy.freePort() + "'}}");
         Process controller = run(log);
         try {
-            await().atMost(60, SECONDS)
-                    .untilAsserted(() ->
-                            assertThat(servers("s299"))
-                                    .as(Files.readString(log))
-                                    .contains("10.0.1.49 ", " 1009 "));
+            await().untilAsserted(() ->
+                    assertThat(servers("s299"))
+                            .as(Files.readString(log))
+                            .contains("10.0.1.49 ", " 1009 "));
             registry.put("s299", "i0", "10.9.9.9", 1000);
-            await().atMost(20, SECONDS)
-                    .untilAsserted(() ->
-                            assertThat(servers("s299"))
-                                    .as(Files.readString(log))
-                                    .contains("10.9.9.9 "));
+            await().untilAsserted(() ->
+                    assertThat(servers("s299")).as(Files.readString(log)).contains("10.9.9.9 "));
             assertThat(Files.readString(log)).doesNotContain("OutOfMemoryError");
         } finally {
             controller.destroy();
         }
-        assertThat(controller.waitFor(20, SECONDS)).isTrue();
+        assertThat(controller.waitFor(WAIT_SECONDS, SECONDS)).isTrue();
     }
 
     private String servers(String backend) {
@@ -206,21 +202,20 @@ class HaproxyMainTest {
         Path log = directory.resolve("log");
         Process controller = run(log);
         try {
-            await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(frontend));
+            await().until(() -> RealHaproxy.isListening(frontend));
             signal(controller, "USR1");
-            await().atMost(10, SECONDS).until(() -> Files.readString(log).contains("report: {"));
+            await().until(() -> Files.readString(log).contains("report: {"));
             writeConfig("  bad: {bind: 1}");
             signal(controller, "HUP");
-            await().atMost(10, SECONDS)
-                    .until(() -> Files.readString(log).contains("services.bad.bind: expected"));
+            await().until(() -> Files.readString(log).contains("services.bad.bind: expected"));
             writeConfig("  other: {bind: '127.0.0.1:" + other + "'}");
             signal(controller, "HUP");
-            await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(other));
+            await().until(() -> RealHaproxy.isListening(other));
             assertThat(RealHaproxy.isListening(frontend)).isTrue();
         } finally {
             controller.destroy();
         }
-        assertThat(controller.waitFor(20, SECONDS)).isTrue();
+        assertThat(controller.waitFor(WAIT_SECONDS, SECONDS)).isTrue();
         assertThat(controller.exitValue()).isZero();
         assertThat(RealHaproxy.isListening(frontend)).isFalse();
     }
@@ -250,16 +245,14 @@ class HaproxyMainTest {
             awaitOnlyServer("db", "127.0.0.6:20005");
 
             Files.writeString(hosts, "");
-            await().atMost(30, SECONDS)
-                    .until(() -> Files.readString(log).contains("last_addresses=[127.0.0.6]"));
-            await().atMost(30, SECONDS)
-                    .until(() ->
-                            StatusBoard.read(directory.resolve("data"))
-                                    .at("/services/1/unresolvedHosts/0")
-                                    .asText()
-                                    .equals("db.example"));
+            await().until(() -> Files.readString(log).contains("last_addresses=[127.0.0.6]"));
+            await().until(() ->
+                    StatusBoard.read(directory.resolve("data"))
+                            .at("/services/1/unresolvedHosts/0")
+                            .asText()
+                            .equals("db.example"));
             process.destroy();
-            assertThat(process.waitFor(20, SECONDS)).isTrue();
+            assertThat(process.waitFor(WAIT_SECONDS, SECONDS)).isTrue();
 
             // Change the registered port while the controller is stopped. The DNS lookup still
             // fails, so the restarted controller must combine the new port with the cached IP
@@ -270,13 +263,12 @@ class HaproxyMainTest {
             awaitOnlyServer("db", "127.0.0.6:20006");
         } finally {
             process.destroy();
-            process.waitFor(20, SECONDS);
+            process.waitFor(WAIT_SECONDS, SECONDS);
         }
     }
 
     private void awaitOnlyServer(String backend, String endpoint) {
-        await().atMost(60, SECONDS)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .untilAsserted(() ->
                         assertThat(Slot.parse(servers(backend)).get(backend))
                                 .filteredOn(slot -> slot.isInService() && slot.weight() > 0)
@@ -291,20 +283,17 @@ class HaproxyMainTest {
                 new HaproxyController(
                         ConfigReader.read(directory.resolve("in.yaml")), true, Redirect.DISCARD)) {
             controller.start();
-            await().atMost(30, SECONDS).until(() -> execute("status") == 0);
+            await().until(() -> execute("status") == 0);
 
             registry.remove("web", "w1");
 
-            await().atMost(30, SECONDS)
-                    .until(() ->
-                            StatusBoard.read(directory.resolve("data"))
-                                                    .at("/services/0/differences")
-                                                    .size()
-                                            == 1
-                                    && StatusBoard.read(directory.resolve("data"))
-                                                    .at("/services/0/instances")
-                                                    .asInt()
-                                            == 0);
+            await().until(() ->
+                    StatusBoard.read(directory.resolve("data")).at("/services/0/differences").size()
+                                    == 1
+                            && StatusBoard.read(directory.resolve("data"))
+                                            .at("/services/0/instances")
+                                            .asInt()
+                                    == 0);
             assertThat(execute("status")).isEqualTo(1);
         }
     }

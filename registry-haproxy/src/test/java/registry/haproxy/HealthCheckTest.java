@@ -3,6 +3,7 @@ package registry.haproxy;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.IOException;
 import java.net.Socket;
@@ -71,7 +72,7 @@ final class HealthCheckTest extends ControllerFixture {
             registry.putWithCheck("web", "w1", busy.port(), "c", "critical");
             awaitServer(busy.port(), slot -> !slot.isInService() && slot.sinceChange() >= 3);
             busy.release();
-            assertThat(response.get(15, SECONDS)).endsWith("busy");
+            assertThat(response.get(WAIT_SECONDS, SECONDS)).endsWith("busy");
             assertThat(busy.requests()).isEqualTo(1);
         }
     }
@@ -90,11 +91,10 @@ final class HealthCheckTest extends ControllerFixture {
             awaitServer(primary.port(), slot -> slot.isUp());
             replica.stallChecks();
             registry.put("web", "w2", "127.0.0.1", replica.port());
-            await().atMost(15, SECONDS).until(() -> replica.checks() > 0);
+            await().until(() -> replica.checks() > 0);
             assertOnlyServedBy("primary");
             replica.release();
-            await().atMost(15, SECONDS)
-                    .until(() -> httpGet(frontend, "x", "/").endsWith("replica"));
+            await().until(() -> httpGet(frontend, "x", "/").endsWith("replica"));
         }
     }
 
@@ -124,11 +124,11 @@ final class HealthCheckTest extends ControllerFixture {
             one.stallChecks();
             two.stallChecks();
             start(service("mode: http"));
-            await().atMost(15, SECONDS).until(() -> loadedVersion() > 0);
+            await().until(() -> loadedVersion() > 0);
             registry.put("web", "w1", "127.0.0.1", one.port());
             awaitServer(one.port(), slot -> slot.isUp());
             registry.put("web", "w2", "127.0.0.1", two.port());
-            await().atMost(15, SECONDS).until(() -> two.checks() > 0);
+            await().until(() -> two.checks() > 0);
             assertOnlyServedBy("one");
             registry.remove("web", "w1");
             awaitServing(two.port());
@@ -225,9 +225,9 @@ final class HealthCheckTest extends ControllerFixture {
     void filesFollowTheRegistryWhileANewConfigurationIsRejected() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
-        await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
+        await().until(() -> status().contains("\"inSync\": true"));
         controller.updateConfig(config(web("backend: [unknown-keyword]")));
-        await().atMost(15, SECONDS).until(() -> status().contains("unknown keyword"));
+        await().until(() -> status().contains("unknown keyword"));
         registry.put("web", "w1", "127.0.0.1", 20002);
         awaitSavedState(20002, _ -> true);
         assertThat(file()).contains(":20002 id").doesNotContain(":20001 id", "unknown-keyword");

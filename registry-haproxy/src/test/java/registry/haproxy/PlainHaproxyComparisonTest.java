@@ -1,7 +1,6 @@
 package registry.haproxy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -141,9 +140,8 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
         long managedMaster = masterPid();
         controller.detach();
         signal("-USR1", managedMaster, plain.pid());
-        await().atMost(30, SECONDS)
-                .until(() ->
-                        !RealHaproxy.isListening(frontend) && !RealHaproxy.isListening(plainPort));
+        await().until(() ->
+                !RealHaproxy.isListening(frontend) && !RealHaproxy.isListening(plainPort));
         compare("stop", managedClients, plainClients);
 
         for (int i = 0; i < CLIENTS && rules.isSticky(); i++) {
@@ -328,8 +326,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
 
     private void awaitBoth(String command, Predicate<String> condition) {
         for (String socket : List.of("master.sock", "plain-master.sock")) {
-            await().atMost(60, SECONDS)
-                    .until(
+            await().until(
                             () ->
                                     RealHaproxy.send(directory.resolve(socket), "@1 " + command)
                                             .orElse(""),
@@ -340,11 +337,10 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     private void reloadBoth() throws Exception {
         signal("-USR2", masterPid(), plain.pid());
         for (String socket : List.of("master.sock", "plain-master.sock")) {
-            await().atMost(60, SECONDS)
-                    .until(() ->
-                            RealHaproxy.send(directory.resolve(socket), "show proc")
-                                    .orElse("")
-                                    .matches("(?s).*master\\s+1 .*# workers\n\\d+.*"));
+            await().until(() ->
+                    RealHaproxy.send(directory.resolve(socket), "show proc")
+                            .orElse("")
+                            .matches("(?s).*master\\s+1 .*# workers\n\\d+.*"));
         }
         awaitBoth("show info", info -> info.contains("Stopping: 0"));
     }

@@ -1,11 +1,11 @@
 package registry.haproxy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 import static registry.haproxy.RealHaproxy.SOCKET_TIMEOUT;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -105,8 +105,7 @@ final class RecipesTest {
                             true,
                             Redirect.appendTo(directory.resolve("haproxy.log").toFile()))) {
                 controller.start();
-                await().atMost(120, SECONDS)
-                        .untilAsserted(() -> assertAllInstancesUp(controller, config));
+                await().untilAsserted(() -> assertAllInstancesUp(controller, config));
                 var master = new UnixRuntimeApi(config.haproxy().masterSocket(), SOCKET_TIMEOUT);
                 // Without forwarding, a reload can close a connection just as a client reuses it.
                 String file = Files.readString(config.haproxy().config());
@@ -257,8 +256,7 @@ final class RecipesTest {
                 awaitMoreResponses(clients, 1);
                 Set<Long> before = master.processes().workers();
                 master.reload();
-                await().atMost(120, SECONDS)
-                        .ignoreExceptions()
+                await().ignoreExceptions()
                         .until(
                                 () -> master.processes().workers(),
                                 workers -> !workers.isEmpty() && !workers.equals(before));
@@ -273,12 +271,10 @@ final class RecipesTest {
     private static void awaitMoreResponses(List<Client> clients, int count) {
         Map<Client, Integer> goals = new HashMap<>();
         clients.forEach(client -> goals.put(client, client.completed.get() + count));
-        await().atMost(120, SECONDS)
-                .until(() ->
-                        clients.stream()
-                                .allMatch(client ->
-                                        client.stopped
-                                                || client.completed.get() >= goals.get(client)));
+        await().until(() ->
+                clients.stream()
+                        .allMatch(client ->
+                                client.stopped || client.completed.get() >= goals.get(client)));
     }
 
     /**
@@ -304,7 +300,7 @@ final class RecipesTest {
             while (!stopped) {
                 try (Socket socket =
                         sockets.createSocket(InetAddress.getLoopbackAddress(), target.port())) {
-                    socket.setSoTimeout(60_000);
+                    socket.setSoTimeout(WAIT_MILLIS);
                     boolean reusable = true;
                     while (reusable && !stopped) {
                         reusable = request(socket) && keepAlive;

@@ -3,6 +3,8 @@ package registry.haproxy;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.net.Socket;
 import java.nio.file.Files;
@@ -28,22 +30,22 @@ final class RemovedServiceTest extends ControllerFixture {
             registry.put("blue", "b", "127.0.0.1", blue.port());
             registry.put("green", "g", "127.0.0.1", green.port());
             start(config(service.formatted("blue")));
-            await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
+            await().until(() -> status().contains("\"inSync\": true"));
             try (Socket idle = connect()) {
                 assertThat(request(idle, "/", "")).endsWith("blue");
                 CompletableFuture<String> running = sendSlowRequest();
-                await().atMost(15, SECONDS).until(() -> blue.requests() == 2);
+                await().until(() -> blue.requests() == 2);
                 if (byRestart) {
                     controller.detach();
                     start(config(service.formatted("green")));
                 } else {
                     controller.updateConfig(config(service.formatted("green")));
                 }
-                await().atMost(15, SECONDS).until(() -> status().contains("\"reloads\": 1"));
+                await().until(() -> status().contains("\"reloads\": 1"));
                 assertThat(httpGet(frontend, "x", "/")).endsWith("green");
                 assertThat(request(idle, "/", "")).startsWith("HTTP/1.1 200").endsWith("green");
                 blue.release();
-                assertThat(running.get(15, SECONDS)).endsWith("blue");
+                assertThat(running.get(WAIT_SECONDS, SECONDS)).endsWith("blue");
                 assertThat(status()).doesNotContain("\"blue\"");
             }
         }
@@ -56,11 +58,11 @@ final class RemovedServiceTest extends ControllerFixture {
         try (var one = new BackendServer("one")) {
             registry.put("old", "o1", "127.0.0.1", one.port());
             start(old);
-            await().atMost(30, SECONDS).until(() -> status().contains("\"inSync\": true"));
+            await().until(() -> status().contains("\"inSync\": true"));
             try (Socket client = connect()) {
                 assertThat(request(client, "/", "")).endsWith("one");
                 controller.updateConfig(config("web: {}"));
-                await().atMost(30, SECONDS).until(() -> serving("old").isEmpty());
+                awaitWakeUp().until(() -> serving("old").isEmpty());
                 controller.detach();
                 assertThat(request(client, "/", "")).endsWith("one");
                 start("web: {}");
@@ -81,12 +83,12 @@ final class RemovedServiceTest extends ControllerFixture {
             try (Socket client = connect()) {
                 assertThat(request(client, "/", "")).endsWith("one");
                 controller.updateConfig(config(service.formatted("renamed", frontend)));
-                await().atMost(15, SECONDS).until(() -> serving("renamed").contains(one.port()));
+                await().until(() -> serving("renamed").contains(one.port()));
                 assertThat(httpGet(frontend, "x", "/")).endsWith("one");
                 assertThat(client.getInputStream().read()).isNegative();
             }
             one.release();
-            await().atMost(30, SECONDS).until(() -> !file().contains("backend web"));
+            awaitWakeUp().until(() -> !file().contains("backend web"));
         }
     }
 
@@ -96,7 +98,7 @@ final class RemovedServiceTest extends ControllerFixture {
         registry.put("old", "o1", "127.0.0.1", 20001);
         registry.put("web", "w1", "127.0.0.1", 20002);
         start("old: {bind: '127.0.0.1:%d', server_tls: {ca: ca.pem}}".formatted(frontend));
-        await().atMost(15, SECONDS).until(() -> serving("old").contains(20001));
+        await().until(() -> serving("old").contains(20001));
         Files.delete(directory.resolve("ca.pem"));
         controller.updateConfig(config(web("")));
         awaitServing(20002);

@@ -1,7 +1,6 @@
 package registry.haproxy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static java.util.function.Predicate.not;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -154,10 +153,9 @@ final class RoutingModelTest extends ControllerFixture {
                         .replace("  entrance:\n", "  entrance:\n" + frontendSettings);
         start(ConfigReader.parse(directory.resolve("in.yaml"), text));
         backends.forEach((name, backend) ->
-                await().atMost(30, SECONDS)
-                        .until(() ->
-                                serving(name).contains(backend.port())
-                                        && file().contains(":" + backend.port())));
+                await().until(() ->
+                        serving(name).contains(backend.port())
+                                && file().contains(":" + backend.port())));
     }
 
     /** Returns the only service that a request may reach. */

@@ -1,9 +1,9 @@
 package registry.haproxy;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -54,7 +54,7 @@ final class ServerReuseTest extends ControllerFixture {
                 if (loadedVersion() == version) {
                     assertThat(request(client, "")).endsWith("new");
                 } else {
-                    client.setSoTimeout(30_000);
+                    client.setSoTimeout(WAIT_MILLIS);
                     assertThat(client.getInputStream().read()).isNegative();
                 }
             }
@@ -69,7 +69,7 @@ final class ServerReuseTest extends ControllerFixture {
             start(
                     web(
                             "backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]"));
-            await().atMost(30, SECONDS).until(() -> loadedVersion() > 0);
+            await().until(() -> loadedVersion() > 0);
             registry.put("web", "w1", "", one.port());
             awaitUp(one);
             try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
@@ -78,7 +78,7 @@ final class ServerReuseTest extends ControllerFixture {
                 String cookie = response.replaceFirst("(?s).*(SRV=\\w+).*", "Cookie: $1\r\n");
 
                 registry.put("web", "w2", "", two.port());
-                await().atMost(30, SECONDS).until(() -> request(client, "").endsWith("two"));
+                await().until(() -> request(client, "").endsWith("two"));
 
                 for (int count = 0; count < 4; count++) {
                     assertThat(request(client, cookie)).endsWith("one");
@@ -88,9 +88,8 @@ final class ServerReuseTest extends ControllerFixture {
     }
 
     private void awaitUp(BackendServer only) {
-        await().atMost(30, SECONDS)
-                .until(() ->
-                        serving("web").equals(Set.of(only.port()))
-                                && httpGet(frontend, "x", "/").startsWith("HTTP/1.1 200"));
+        await().until(() ->
+                serving("web").equals(Set.of(only.port()))
+                        && httpGet(frontend, "x", "/").startsWith("HTTP/1.1 200"));
     }
 }

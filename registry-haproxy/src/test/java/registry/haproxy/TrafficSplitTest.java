@@ -1,6 +1,5 @@
 package registry.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
@@ -23,8 +22,7 @@ final class TrafficSplitTest extends ControllerFixture {
     }
 
     private void awaitCanaryPercent(double expected) {
-        await().atMost(60, SECONDS)
-                .untilAsserted(() -> assertThat(canaryPercent()).isCloseTo(expected, within(1.5)));
+        await().untilAsserted(() -> assertThat(canaryPercent()).isCloseTo(expected, within(1.5)));
     }
 
     private double canaryPercent() throws IOException {
@@ -61,13 +59,12 @@ final class TrafficSplitTest extends ControllerFixture {
 
             controller.updateConfig(config(split(20)));
             registry.putWith("web", "c2", secondCanary.port(), "\"Tags\":[\"canary\"]");
-            await().atMost(30, SECONDS)
-                    .until(() -> canaryPercent() > 0 && secondCanary.requests() > 0);
+            await().until(() -> canaryPercent() > 0 && secondCanary.requests() > 0);
             awaitCanaryPercent(20);
 
             // The registry still lists this instance. Only HAProxy's check detects the failure.
             failing.kill();
-            await().atMost(30, SECONDS).until(() -> status().contains("\"down\": 1"));
+            await().until(() -> status().contains("\"down\": 1"));
             awaitCanaryPercent(20);
 
             registry.remove("web", "s1");
@@ -110,11 +107,11 @@ final class TrafficSplitTest extends ControllerFixture {
             awaitUp(stable.port());
             awaitServer(canary.port(), slot -> slot.isReserve() && slot.isUp());
             try (var load = new LoadClient(frontend, 100)) {
-                await().atMost(15, SECONDS).until(() -> load.responsesFrom("stable") > 20);
+                await().until(() -> load.responsesFrom("stable") > 20);
                 assertThat(canary.requests()).isZero();
                 stable.kill();
                 awaitServing(stable.port(), canary.port());
-                await().atMost(15, SECONDS).until(() -> load.responsesFrom("canary") > 200);
+                await().until(() -> load.responsesFrom("canary") > 200);
                 load.close();
                 assertThat(load.failures()).isEmpty();
             }

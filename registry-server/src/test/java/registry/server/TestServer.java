@@ -1,6 +1,7 @@
 package registry.server;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
@@ -344,7 +345,7 @@ public final class TestServer implements AutoCloseable {
     }
 
     public static ApiResponse get(Pending pending) {
-        return pending.orTimeout(10, TimeUnit.SECONDS).join();
+        return pending.orTimeout(WAKEUP_SECONDS, TimeUnit.SECONDS).join();
     }
 
     public String text(String method, String name, String... params) {

@@ -34,7 +34,6 @@ final class AccessControlIT {
     private static final String WORKER_TOKEN = "aaaaaaaa-1111-2222-3333-444444444444";
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(20);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
-    private static final Duration RECOVERY_TIMEOUT = Duration.ofMinutes(3);
 
     private static final String WORKER_POLICY =
             """
@@ -181,8 +180,7 @@ final class AccessControlIT {
                 cluster.restart(List.of(newServer));
 
                 long before = permittedRequests.successCount.get();
-                await().atMost(RECOVERY_TIMEOUT)
-                        .until(() -> permittedRequests.successCount.get() > before + 100);
+                await().until(() -> permittedRequests.successCount.get() > before + 100);
                 var violations = new ArrayList<String>();
                 for (Workload workload : workloads) {
                     workload.stop();
@@ -213,7 +211,7 @@ final class AccessControlIT {
         }
         cluster.restart(victims);
         cluster.awaitMembers(cluster.nodes().size() - 1);
-        await().atMost(RECOVERY_TIMEOUT).until(() -> failureChecker.failedNodes().isEmpty());
+        await().until(() -> failureChecker.failedNodes().isEmpty());
         activeFaults.clear();
     }
 

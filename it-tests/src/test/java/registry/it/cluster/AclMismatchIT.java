@@ -34,8 +34,7 @@ final class AclMismatchIT {
                     .contains("ACLs are disabled on s2");
 
             restart(cluster, s2, true, "deny");
-            await().atMost(TIMEOUT)
-                    .until(
+            await().until(
                             () -> send(s1, "", "PUT", "/v1/acl/bootstrap", BOOTSTRAP),
                             text -> text.contains(ROOT));
             awaitSummary(s1, ROOT, "default_policy is allow on s1; default_policy is deny on s2");
@@ -52,11 +51,10 @@ final class AclMismatchIT {
             assertThat(send(s2, "", "PUT", "/v1/acl/bootstrap", "")).contains("no longer allowed");
 
             restart(cluster, s2, false, "allow");
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(send(s1, "", "GET", SUMMARY, ""))
-                                    .contains("\"HealthyServers\":2")
-                                    .doesNotContain("acl_mismatch"));
+            await().untilAsserted(() ->
+                    assertThat(send(s1, "", "GET", SUMMARY, ""))
+                            .contains("\"HealthyServers\":2")
+                            .doesNotContain("acl_mismatch"));
         }
     }
 
@@ -68,19 +66,17 @@ final class AclMismatchIT {
     }
 
     private static void elect(Cluster cluster, Node server, String token) {
-        await().atMost(TIMEOUT)
-                .until(() -> {
-                    Node leader = cluster.awaitLeader();
-                    if (leader != server) {
-                        send(leader, token, "POST", "/v1/operator/raft/transfer-leader", "");
-                    }
-                    return leader == server;
-                });
+        await().until(() -> {
+            Node leader = cluster.awaitLeader();
+            if (leader != server) {
+                send(leader, token, "POST", "/v1/operator/raft/transfer-leader", "");
+            }
+            return leader == server;
+        });
     }
 
     private static void awaitSummary(Node server, String token, String text) {
-        await().atMost(TIMEOUT)
-                .untilAsserted(
+        await().untilAsserted(
                         () -> assertThat(send(server, token, "GET", SUMMARY, "")).contains(text));
     }
 

@@ -89,7 +89,6 @@ final class BootstrapPowerLossIT {
         }
         await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(5))
-                .atMost(Duration.ofSeconds(60))
                 .until(() ->
                         afterFirstWrite
                                 ? !acknowledged.isEmpty()
@@ -107,8 +106,7 @@ final class BootstrapPowerLossIT {
         cluster.awaitLeader();
         cluster.awaitMembers(3);
         for (Node node : cluster.nodes()) {
-            await().atMost(Duration.ofSeconds(60))
-                    .ignoreExceptionsInstanceOf(IOException.class)
+            await().ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> assertThat(put(node, "after-" + node)).as(round).isTrue());
         }
         for (String key : acknowledged) {

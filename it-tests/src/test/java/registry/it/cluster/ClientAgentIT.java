@@ -59,8 +59,7 @@ final class ClientAgentIT {
     @Test
     void eventsReachClients() throws Exception {
         put(firstClient, "/v1/event/fire/deploy", "now");
-        await().atMost(TIMEOUT)
-                .until(() -> getJson(secondClient, "/v1/event/list?name=deploy").size() == 1);
+        await().until(() -> getJson(secondClient, "/v1/event/list?name=deploy").size() == 1);
         assertThat(
                         getJson(secondClient, "/v1/event/list?name=deploy")
                                 .get(0)
@@ -89,9 +88,7 @@ final class ClientAgentIT {
         try (Cluster unstartedCluster = Cluster.of(1).clients(1).prepare()) {
             Node client = unstartedCluster.node("c1");
             client.spawn();
-            await().atMost(TIMEOUT)
-                    .ignoreExceptions()
-                    .until(() -> get(client, "/v1/agent/self").status() == 200);
+            await().ignoreExceptions().until(() -> get(client, "/v1/agent/self").status() == 200);
             for (String path :
                     List.of(
                             "/v1/kv/a",
@@ -107,10 +104,9 @@ final class ClientAgentIT {
             }
             assertThat(get(client, "/v1/status/leader").text()).isEqualTo("\"\"");
             unstartedCluster.node("s1").restart();
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            get(client, "/v1/catalog/nodes").status() == 200
-                                    && getJson(client, "/v1/catalog/nodes").size() == 2);
+            await().until(() ->
+                    get(client, "/v1/catalog/nodes").status() == 200
+                            && getJson(client, "/v1/catalog/nodes").size() == 2);
         }
     }
 }

@@ -36,7 +36,7 @@ final class ClientRestartIT {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
             put(client, "/v1/agent/service/register", "{\"Name\": \"web\"}");
-            await().atMost(TIMEOUT).until(() -> state(server).contains("serfHealth"));
+            await().until(() -> state(server).contains("serfHealth"));
             String session =
                     new ObjectMapper()
                             .readTree(put(client, "/v1/session/create", ""))
@@ -60,10 +60,8 @@ final class ClientRestartIT {
             // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent
             // leave.
             client.agent().signal("TERM");
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(state(server))
-                                    .doesNotContain("\"Service\":\"web\"", session));
+            await().untilAsserted(() ->
+                    assertThat(state(server)).doesNotContain("\"Service\":\"web\"", session));
         }
     }
 

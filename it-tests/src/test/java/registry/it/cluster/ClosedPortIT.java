@@ -59,21 +59,16 @@ final class ClosedPortIT {
     @Test
     void changesLeaderWhenLeaderPortIsBlocked() {
         cluster.closePort(List.of(leader), cluster.nodes());
-        await().atMost(TIMEOUT)
-                .until(() -> cluster.leader().filter(followers::contains).isPresent());
+        await().until(() -> cluster.leader().filter(followers::contains).isPresent());
         // Writes must also succeed on the former leader. That server does not know the new leader,
         // because the new leader cannot connect to it. It therefore forwards requests through any
         // server that it can reach.
         for (Node node : cluster.nodes()) {
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(write(node).text()).contains("true"));
+            await().untilAsserted(() -> assertThat(write(node).text()).contains("true"));
         }
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(cluster.node("c1").cli("status").out())
-                                .contains(
-                                        leader.name()
-                                                + " is not accepting connections from the leader"));
+        await().untilAsserted(() ->
+                assertThat(cluster.node("c1").cli("status").out())
+                        .contains(leader.name() + " is not accepting connections from the leader"));
     }
 
     /**
@@ -87,13 +82,12 @@ final class ClosedPortIT {
         Node blockedFollower = followers.getFirst();
         followers.getLast().kill();
         cluster.closePort(cluster.servers(), List.of(blockedFollower));
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    Launcher.Result status = blockedFollower.cli("status");
-                    assertThat(status.out())
-                            .contains("cannot connect to " + leader.address() + ":8300")
-                            .contains("last known state");
-                });
+        await().untilAsserted(() -> {
+            Launcher.Result status = blockedFollower.cli("status");
+            assertThat(status.out())
+                    .contains("cannot connect to " + leader.address() + ":8300")
+                    .contains("last known state");
+        });
         assertThat(write(blockedFollower).text())
                 .contains("the server at " + leader.address() + ":8300 is not responding");
         await().during(OBSERVATION_PERIOD)
@@ -116,12 +110,10 @@ final class ClosedPortIT {
                     incoming ? List.of(blocked) : rest, incoming ? rest : List.of(blocked));
             for (Node node : cluster.nodes()) {
                 String expected = incoming || node != blocked ? "true" : ":8300 is not responding";
-                await().atMost(TIMEOUT)
-                        .untilAsserted(() -> assertThat(write(node).text()).contains(expected));
+                await().untilAsserted(() -> assertThat(write(node).text()).contains(expected));
             }
             cluster.heal();
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(write(blocked).text()).contains("true"));
+            await().untilAsserted(() -> assertThat(write(blocked).text()).contains("true"));
         }
     }
 
@@ -138,11 +130,9 @@ final class ClosedPortIT {
     void recoversAfterAllServerPortsWereBlocked() {
         cluster.closePort(cluster.servers(), cluster.nodes());
         for (Node node : cluster.nodes()) {
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(node.cli("status").all()).contains(":8300"));
+            await().untilAsserted(() -> assertThat(node.cli("status").all()).contains(":8300"));
         }
         cluster.heal();
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> assertThat(write(cluster.node("c1")).text()).contains("true"));
+        await().untilAsserted(() -> assertThat(write(cluster.node("c1")).text()).contains("true"));
     }
 }

@@ -1,7 +1,6 @@
 package registry.it.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -115,12 +114,12 @@ final class ClusterIT {
             assertThat(connectLatencyMillis(slow, one)).isGreaterThanOrEqualTo(600);
             assertThat(datagramLatencyMillis(one, slow)).isGreaterThanOrEqualTo(300);
             assertThat(datagramLatencyMillis(slow, one)).isGreaterThanOrEqualTo(300);
-            await().atMost(10, SECONDS).until(() -> connectLatencyMillis(one, other) < 300);
+            await().until(() -> connectLatencyMillis(one, other) < 300);
             cluster.delay(slow, Duration.ofMillis(100));
-            await().atMost(10, SECONDS).until(() -> connectLatencyMillis(one, slow) < 600);
+            await().until(() -> connectLatencyMillis(one, slow) < 600);
             cluster.heal();
-            await().atMost(10, SECONDS).until(() -> connectLatencyMillis(one, slow) < 100);
-            await().atMost(10, SECONDS).until(() -> datagramLatencyMillis(slow, one) < 100);
+            await().until(() -> connectLatencyMillis(one, slow) < 100);
+            await().until(() -> datagramLatencyMillis(slow, one) < 100);
         }
     }
 
@@ -158,8 +157,7 @@ final class ClusterIT {
         } finally {
             test.destroyForcibly().waitFor();
         }
-        await().atMost(10, SECONDS)
-                .until(() -> resourcePaths.stream().noneMatch(ClusterIT::exists));
+        await().until(() -> resourcePaths.stream().noneMatch(ClusterIT::exists));
     }
 
     private static boolean exists(String path) {

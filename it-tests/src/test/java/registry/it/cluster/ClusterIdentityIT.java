@@ -720,8 +720,7 @@ final class ClusterIdentityIT {
     }
 
     private static ConditionFactory eventually() {
-        return await().atMost(TIMEOUT)
-                .pollDelay(Duration.ZERO)
+        return await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(200))
                 .ignoreExceptionsInstanceOf(IOException.class);
     }

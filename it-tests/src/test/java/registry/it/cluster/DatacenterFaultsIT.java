@@ -82,13 +82,12 @@ final class DatacenterFaultsIT {
         List<RequestResult> drain() {
             long now = System.nanoTime();
             for (String method : List.of("GET", "PUT")) {
-                await().atMost(TIMEOUT)
-                        .until(() ->
-                                results.stream()
-                                        .anyMatch(call ->
-                                                call.method().equals(method)
-                                                        && call.startNanos() - now > 0
-                                                        && call.failure().isEmpty()));
+                await().until(() ->
+                        results.stream()
+                                .anyMatch(call ->
+                                        call.method().equals(method)
+                                                && call.startNanos() - now > 0
+                                                && call.failure().isEmpty()));
             }
             var all = List.copyOf(results);
             results.clear();
@@ -121,8 +120,7 @@ final class DatacenterFaultsIT {
     }
 
     private static Node awaitLeader(List<Node> servers) {
-        return await().atMost(TIMEOUT)
-                .ignoreExceptions()
+        return await().ignoreExceptions()
                 .until(
                         () -> {
                             String leader =
@@ -247,7 +245,7 @@ final class DatacenterFaultsIT {
     private static void assertWithin(
             String description, long maxMillis, Callable<Boolean> condition) {
         long startNanos = System.nanoTime();
-        await().atMost(TIMEOUT).ignoreExceptions().until(condition);
+        await().ignoreExceptions().until(condition);
         long millis = (System.nanoTime() - startNanos) / 1_000_000;
         System.out.printf("%s: after %d ms%n", description, millis);
         assertThat(millis).as(description).isLessThan(maxMillis);

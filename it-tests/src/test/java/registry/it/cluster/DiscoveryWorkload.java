@@ -63,7 +63,6 @@ final class DiscoveryWorkload extends Workload {
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration QUERY_INTERVAL = Duration.ofMillis(250);
-    private static final Duration MARKER_TIMEOUT = Duration.ofMinutes(3);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final Cluster cluster;
@@ -129,8 +128,7 @@ final class DiscoveryWorkload extends Workload {
                         .getBytes(UTF_8);
         checker.addInstance(address);
         markers.add(address);
-        await().atMost(MARKER_TIMEOUT)
-                .ignoreExceptionsInstanceOf(IOException.class)
+        await().ignoreExceptionsInstanceOf(IOException.class)
                 .until(() ->
                         server.client()
                                 .put("/v1/catalog/register", registration, QUERY_TIMEOUT)

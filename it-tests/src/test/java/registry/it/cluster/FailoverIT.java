@@ -231,8 +231,7 @@ final class FailoverIT {
      */
     private static void awaitProgress(List<Worker> workers, Duration minDelay) {
         var before = workers.stream().map(worker -> worker.successCount.get()).toList();
-        await().atMost(Duration.ofSeconds(60))
-                .pollDelay(minDelay)
+        await().pollDelay(minDelay)
                 .pollInterval(Duration.ofMillis(20))
                 .until(() -> {
                     for (int i = 0; i < workers.size(); i++) {
@@ -258,26 +257,24 @@ final class FailoverIT {
      * server.
      */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
-        await().atMost(REQUEST_TIMEOUT)
-                .untilAsserted(() -> {
-                    JsonNode autopilot = getJson(client, "/v1/operator/autopilot/state");
-                    String leader =
-                            autopilot
-                                    .path("Servers")
-                                    .path(autopilot.path("Leader").asText())
-                                    .path("Name")
-                                    .asText();
-                    assertThat(autopilot.path("Servers"))
-                            .filteredOn(
-                                    server -> server.path("LastContact").asText().equals("-1ns"))
-                            .extracting(server -> server.path("Name").asText())
-                            .containsExactly(killedLeader.name());
-                    String history = "/v1/health/history?check=_leader_election";
-                    assertThat(getJson(client, history + "&elections").findValuesAsText("Node"))
-                            .filteredOn(node -> !node.isEmpty())
-                            .startsWith(leader);
-                    assertThat(getJson(client, history)).isEmpty();
-                });
+        await().untilAsserted(() -> {
+            JsonNode autopilot = getJson(client, "/v1/operator/autopilot/state");
+            String leader =
+                    autopilot
+                            .path("Servers")
+                            .path(autopilot.path("Leader").asText())
+                            .path("Name")
+                            .asText();
+            assertThat(autopilot.path("Servers"))
+                    .filteredOn(server -> server.path("LastContact").asText().equals("-1ns"))
+                    .extracting(server -> server.path("Name").asText())
+                    .containsExactly(killedLeader.name());
+            String history = "/v1/health/history?check=_leader_election";
+            assertThat(getJson(client, history + "&elections").findValuesAsText("Node"))
+                    .filteredOn(node -> !node.isEmpty())
+                    .startsWith(leader);
+            assertThat(getJson(client, history)).isEmpty();
+        });
     }
 
     private static JsonNode getJson(Node node, String path)

@@ -69,11 +69,8 @@ final class FullHeapIT {
 
             // Check updates must still be accepted, so that a dead service does not stay passing.
             put(client, "/v1/agent/check/fail/service:web", "");
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            client.get("/v1/health/checks/web", TIMEOUT)
-                                    .text()
-                                    .contains("critical"));
+            await().until(() ->
+                    client.get("/v1/health/checks/web", TIMEOUT).text().contains("critical"));
 
             cluster.kill(cluster.servers());
             smallHeapServer.agent().environment("REGISTRY_HEAP", "48m");
@@ -84,8 +81,7 @@ final class FullHeapIT {
             smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             smallHeapServer.restart();
             // A server that is still starting refuses the connection or responds without JSON.
-            await().atMost(TIMEOUT)
-                    .ignoreExceptionsInstanceOf(IOException.class)
+            await().ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> {
                         for (Node server : cluster.servers()) {
                             String keys =
@@ -96,8 +92,7 @@ final class FullHeapIT {
                     });
 
             client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT);
-            await().atMost(TIMEOUT)
-                    .until(() -> client.put("/v1/kv/fill/new", value, TIMEOUT).isOk());
+            await().until(() -> client.put("/v1/kv/fill/new", value, TIMEOUT).isOk());
         }
     }
 
@@ -147,12 +142,8 @@ final class FullHeapIT {
                     .toIterable()
                     .containsExactlyInAnyOrderElementsOf(accepted);
             put(agent.client(), "/v1/agent/check/warn/service:s0:1", "");
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            agent.client()
-                                    .get("/v1/health/checks/s0", TIMEOUT)
-                                    .text()
-                                    .contains("warning"));
+            await().until(() ->
+                    agent.client().get("/v1/health/checks/s0", TIMEOUT).text().contains("warning"));
             put(agent.client(), "/v1/agent/service/maintenance/s0?enable=true", "");
             put(agent.client(), "/v1/agent/service/deregister/s0", "");
             put(agent.client(), "/v1/agent/service/register", "{\"Name\": \"new\"}");

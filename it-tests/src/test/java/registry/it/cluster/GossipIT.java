@@ -119,8 +119,7 @@ final class GossipIT {
     }
 
     private static void awaitHealth(Node observer, Node subject, String status) {
-        await().atMost(TIMEOUT)
-                .ignoreExceptionsInstanceOf(IOException.class)
+        await().ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(() -> {
                     JsonNode check = serfHealthChecks(observer).get(subject.name());
                     assertThat(check == null ? "none" : check.path("Status").asText())
@@ -222,7 +221,6 @@ final class GossipIT {
     private static int reportedStatus(Node observer, String name) {
         return await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(1))
-                .atMost(TIMEOUT)
                 .until(() -> MembershipObservations.statusOf(observer, name), code -> code >= 0);
     }
 
@@ -244,10 +242,9 @@ final class GossipIT {
                 MembershipObservations.awaitStatus(
                         others(leaver), "c2", MembershipObservations.LEFT, startNanos);
         report("time until all members see a graceful leave, including CLI startup", elapsed);
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(cliNode.client().get("/v1/catalog/nodes", TIMEOUT).text())
-                                .doesNotContain("\"c2\""));
+        await().untilAsserted(() ->
+                assertThat(cliNode.client().get("/v1/catalog/nodes", TIMEOUT).text())
+                        .doesNotContain("\"c2\""));
         command.join();
 
         assertThat(cliNode.cli("members").out())

@@ -75,8 +75,7 @@ final class HungDiskChecksIT {
             transferLeadership(leader, observer);
             for (Node node : hung) {
                 put(node, "/v1/agent/check/pass/service:reported", "");
-                await().atMost(TIMEOUT)
-                        .until(
+                await().until(
                                 () -> statuses(observer, node).get("service:reported"),
                                 "passing"::equals);
             }
@@ -96,7 +95,6 @@ final class HungDiskChecksIT {
         // A transfer fails if the target does not respond within the election timeout. The target
         // may also have become the leader through an election or an attempt that timed out.
         await().pollDelay(Duration.ZERO)
-                .atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     Launcher.Result result =
                             from.cli("operator", "raft", "transfer-leader", "-id=" + id);
@@ -157,13 +155,12 @@ final class HungDiskChecksIT {
 
     private static void awaitStatusOfAllChecks(Node observer, List<Node> nodes, String status) {
         for (Node node : nodes) {
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(statuses(observer, node))
-                                    .as("checks of %s", node)
-                                    .hasSizeGreaterThanOrEqualTo(5)
-                                    .allSatisfy((id, actual) ->
-                                            assertThat(actual).as(id).isEqualTo(status)));
+            await().untilAsserted(() ->
+                    assertThat(statuses(observer, node))
+                            .as("checks of %s", node)
+                            .hasSizeGreaterThanOrEqualTo(5)
+                            .allSatisfy(
+                                    (id, actual) -> assertThat(actual).as(id).isEqualTo(status)));
         }
     }
 

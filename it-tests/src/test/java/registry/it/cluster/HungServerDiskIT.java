@@ -53,7 +53,7 @@ final class HungServerDiskIT {
     }
 
     private static void eventually(ThrowingRunnable assertion) {
-        await().atMost(TIMEOUT).ignoreException(IOException.class).untilAsserted(assertion);
+        await().ignoreException(IOException.class).untilAsserted(assertion);
     }
 
     /**

@@ -145,10 +145,7 @@ final class LongRunIT {
         Process registryHaproxy =
                 Launcher.startRegistryHaproxy(configFile, tempDir.resolve("registry-haproxy.log"));
         var client = new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null);
-        Awaitility.await()
-                .atMost(Duration.ofMinutes(1))
-                .ignoreExceptions()
-                .until(() -> client.get("/", REQUEST_TIMEOUT).isOk());
+        Awaitility.await().ignoreExceptions().until(() -> client.get("/", REQUEST_TIMEOUT).isOk());
         return registryHaproxy;
     }
 

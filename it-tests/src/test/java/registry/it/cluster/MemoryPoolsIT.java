@@ -123,7 +123,6 @@ final class MemoryPoolsIT {
             throw e;
         }
         await(round)
-                .atMost(TIMEOUT)
                 .failFast(this::assertNoAgentHasExited)
                 .untilAsserted(() -> {
                     put(target, "/v1/kv/written", LARGE_VALUE);
@@ -150,8 +149,7 @@ final class MemoryPoolsIT {
                             .filter(node -> node != leader)
                             .findFirst()
                             .orElseThrow();
-            await().atMost(TIMEOUT)
-                    .failFast(this::assertNoAgentHasExited)
+            await().failFast(this::assertNoAgentHasExited)
                     .until(() -> get(follower, "/v1/health/checks/probe?stale").contains(output));
         }
     }

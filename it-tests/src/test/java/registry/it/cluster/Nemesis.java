@@ -38,7 +38,6 @@ import registry.it.cluster.Fault.Effect;
  * and until the cluster has recovered.
  */
 final class Nemesis {
-    private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(180);
     private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(60);
 
     /**
@@ -398,7 +397,6 @@ final class Nemesis {
 
     private void awaitVoters() {
         Awaitility.await("all servers are voters")
-                .atMost(RECOVERY_TIMEOUT)
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .until(() -> {
                     String peers =
@@ -499,7 +497,6 @@ final class Nemesis {
         for (Node node : nodes) {
             Awaitility.await(node + " responds")
                     .pollDelay(Duration.ZERO)
-                    .atMost(RECOVERY_TIMEOUT)
                     .failFast(node + " exited", () -> !node.agent().isAlive())
                     .until(node::isResponding);
         }
@@ -510,7 +507,6 @@ final class Nemesis {
         Awaitility.await("recovery from " + faultType + " " + victims)
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(50))
-                .atMost(RECOVERY_TIMEOUT)
                 .untilAsserted(() -> {
                     if (faultType == Fault.FULL_DISK) {
                         restartExitedAgents();

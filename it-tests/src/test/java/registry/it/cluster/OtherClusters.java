@@ -2,7 +2,6 @@ package registry.it.cluster;
 
 import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -18,7 +17,6 @@ import registry.it.Node;
  * not register the foreign service.
  */
 final class OtherClusters {
-    private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     private final Cluster cluster;
     private final List<Node> guests = new ArrayList<>();
@@ -104,6 +102,6 @@ final class OtherClusters {
     }
 
     private static void awaitRunning(Node node) {
-        await().atMost(TIMEOUT).until(() -> node.isResponding() || !node.agent().isAlive());
+        await().until(() -> node.isResponding() || !node.agent().isAlive());
     }
 }

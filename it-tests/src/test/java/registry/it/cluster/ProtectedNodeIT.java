@@ -182,8 +182,7 @@ final class ProtectedNodeIT {
     }
 
     private static ConditionFactory eventually() {
-        return await().atMost(Duration.ofMinutes(2))
-                .pollInterval(Duration.ofMillis(250))
+        return await().pollInterval(Duration.ofMillis(250))
                 .ignoreExceptionsInstanceOf(IOException.class);
     }
 }

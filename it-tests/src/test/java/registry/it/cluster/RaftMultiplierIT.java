@@ -35,7 +35,7 @@ final class RaftMultiplierIT {
                             .findFirst()
                             .orElseThrow();
             follower.leave();
-            await().atMost(TIMEOUT).until(() -> !hasThreeHealthyVoters(leader));
+            await().until(() -> !hasThreeHealthyVoters(leader));
             follower.wipe();
             follower.restart();
             await().atMost(TIMEOUT)
@@ -44,8 +44,7 @@ final class RaftMultiplierIT {
 
             assertThat(leader.client().put("/v1/kv/key", new byte[1], TIMEOUT).isOk()).isTrue();
             cluster.isolate(leader);
-            await().atMost(TIMEOUT)
-                    .pollInterval(Duration.ofMillis(10))
+            await().pollInterval(Duration.ofMillis(10))
                     .until(() -> {
                         String known = get(follower, "/v1/status/leader").asText();
                         return !known.isEmpty() && !known.startsWith(leader.address() + ":");

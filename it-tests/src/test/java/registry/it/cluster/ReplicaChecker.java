@@ -17,7 +17,6 @@ import registry.it.Node;
 
 /** Checks that all servers have the same state after writes have stopped. */
 final class ReplicaChecker {
-    private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(60);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final List<String> QUERY_PATHS =
             List.of(
@@ -43,7 +42,6 @@ final class ReplicaChecker {
     static List<String> differences(Map<String, RegistryClient> servers) {
         try {
             Awaitility.await()
-                    .atMost(CONVERGENCE_TIMEOUT)
                     .pollDelay(0, TimeUnit.MILLISECONDS)
                     .pollInterval(200, TimeUnit.MILLISECONDS)
                     .until(() -> currentDifferences(servers).isEmpty());

@@ -51,11 +51,10 @@ final class ServersIT {
 
     @AfterEach
     void awaitThreeHealthyVoters() {
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(initialServers())
-                                .allMatch(node -> voters(node).equals(addresses(initialServers())))
-                                .allMatch(ServersIT::canRead));
+        await().untilAsserted(() ->
+                assertThat(initialServers())
+                        .allMatch(node -> voters(node).equals(addresses(initialServers())))
+                        .allMatch(ServersIT::canRead));
     }
 
     @Test
@@ -65,7 +64,6 @@ final class ServersIT {
         cluster.awaitMembers(3);
         var leaveStatus = CompletableFuture.supplyAsync(() -> leave(leaving));
         await().pollInterval(Duration.ofMillis(10))
-                .atMost(TIMEOUT)
                 .until(() -> !getBody(other, "/v1/catalog/nodes").contains(nodeJsonField(leaving)));
         awaitWrite(initialServersExcept(leaving));
         assertThat(leaveStatus.join()).isEqualTo(200);
@@ -87,17 +85,17 @@ final class ServersIT {
         // must rejoin the existing cluster instead.
         wiped.agent().reconfigure("bootstrap_expect", 1);
         wiped.restart();
-        await().atMost(TIMEOUT).until(() -> voters(leader).equals(addresses(initialServers())));
-        await().atMost(TIMEOUT).until(() -> voters(wiped).equals(addresses(initialServers())));
+        await().until(() -> voters(leader).equals(addresses(initialServers())));
+        await().until(() -> voters(wiped).equals(addresses(initialServers())));
         assertThat(raftId(wiped)).isNotEqualTo(before);
         assertThat(clusterId(wiped)).isEqualTo(clusterId(leader));
-        await().atMost(TIMEOUT).until(() -> !getBody(wiped, "/v1/kv/servers?stale").isEmpty());
+        await().until(() -> !getBody(wiped, "/v1/kv/servers?stale").isEmpty());
     }
 
     @Test
     void recoversLastServerWithPeersJson() throws IOException {
         Node survivor = cluster.awaitLeader();
-        await().atMost(TIMEOUT).until(() -> tryWrite(survivor, "/v1/kv/kept", "all along"));
+        await().until(() -> tryWrite(survivor, "/v1/kv/kept", "all along"));
         String before = clusterId(survivor);
         cluster.kill(initialServers());
         initialServersExcept(survivor).forEach(Node::wipe);
@@ -127,9 +125,9 @@ final class ServersIT {
             moved.kill();
             moved.agent().reconfigure("bind_addr", address);
             moved.restart();
-            await().atMost(TIMEOUT).until(() -> voters(leader).contains(address + ":8300"));
+            await().until(() -> voters(leader).contains(address + ":8300"));
             assertThat(voters(leader)).hasSize(3);
-            await().atMost(TIMEOUT).until(() -> raftId(moved).equals(before));
+            await().until(() -> raftId(moved).equals(before));
         }
     }
 
@@ -157,7 +155,6 @@ final class ServersIT {
         Node next = initialServersExcept(leader).getFirst();
         // On an overloaded host, an election can replace the leader while the command starts.
         await().pollDelay(Duration.ZERO)
-                .atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     Node current = cluster.awaitLeader();
                     String leaderRow =
@@ -167,27 +164,24 @@ final class ServersIT {
                     assertThat(list).containsPattern(leaderRow);
                 });
         String id = JSON.readTree(getBody(next, "/v1/agent/self")).at("/Config/NodeID").asText();
-        await().atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    next.cli("operator", "raft", "transfer-leader", "-id=" + id);
-                    assertThat(cluster.leader()).contains(next);
-                });
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(getBody(leader, "/v1/operator/autopilot/health"))
-                                .contains("\"FailureTolerance\":1"));
+        await().untilAsserted(() -> {
+            next.cli("operator", "raft", "transfer-leader", "-id=" + id);
+            assertThat(cluster.leader()).contains(next);
+        });
+        await().untilAsserted(() ->
+                assertThat(getBody(leader, "/v1/operator/autopilot/health"))
+                        .contains("\"FailureTolerance\":1"));
         Node dead = initialServersExcept(next).getFirst();
         dead.kill();
-        await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(
-                                        next.cli(
-                                                        "operator",
-                                                        "raft",
-                                                        "remove-peer",
-                                                        "-address=" + dead.address() + ":8300")
-                                                .exit())
-                                .isZero());
+        await().untilAsserted(() ->
+                assertThat(
+                                next.cli(
+                                                "operator",
+                                                "raft",
+                                                "remove-peer",
+                                                "-address=" + dead.address() + ":8300")
+                                        .exit())
+                        .isZero());
         assertThat(voters(next)).isEqualTo(addresses(initialServersExcept(dead)));
         dead.restart();
         awaitVoters(initialServers());
@@ -198,10 +192,8 @@ final class ServersIT {
         Node removed = cluster.awaitLeader();
         List<Node> others = initialServersExcept(removed);
         String before = raftId(removed);
-        await().atMost(TIMEOUT)
-                .until(() ->
-                        removed.cli("operator", "raft", "remove-peer", "-id=" + before).exit()
-                                == 0);
+        await().until(() ->
+                removed.cli("operator", "raft", "remove-peer", "-id=" + before).exit() == 0);
 
         awaitWrite(others);
         await().during(Duration.ofSeconds(3))
@@ -236,8 +228,7 @@ final class ServersIT {
     }
 
     private static void awaitVoters(List<Node> nodes) {
-        await().atMost(TIMEOUT)
-                .pollInterval(Duration.ofMillis(20))
+        await().pollInterval(Duration.ofMillis(20))
                 .untilAsserted(() ->
                         assertThat(nodes)
                                 .allSatisfy(node ->
@@ -321,7 +312,6 @@ final class ServersIT {
         await().pollInSameThread()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(10))
-                .atMost(TIMEOUT)
                 .until(() -> nodes.stream().anyMatch(ServersIT::tryWrite));
     }
 

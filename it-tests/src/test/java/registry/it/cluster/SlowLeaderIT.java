@@ -34,7 +34,7 @@ final class SlowLeaderIT {
             // Continuous writes keep the followers from starting an election.
             try (var writes = new DurabilityWorkload(agents, Duration.ofMillis(20))) {
                 writes.start();
-                await().atMost(TIMEOUT).until(() -> writes.count() > 0);
+                await().until(() -> writes.count() > 0);
                 cluster.delay(leader, LATENCY);
                 assertThat(
                                 leader.client()

@@ -21,7 +21,6 @@ import registry.test.TestClusterExtension;
  * The blocking queries on that server must wake up, and no index may decrease.
  */
 final class SnapshotInstallIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(15);
     private static final int VALUE_BYTES = 100_000;
 
@@ -51,7 +50,7 @@ final class SnapshotInstallIT {
             lagging.isolate();
             fillLog();
             cluster.heal();
-            await().atMost(TIMEOUT).until(() -> lagging.log().contains("snapshot loaded"));
+            await().until(() -> lagging.log().contains("snapshot loaded"));
             activeFaults.clear();
             awaitRounds(watchers);
 

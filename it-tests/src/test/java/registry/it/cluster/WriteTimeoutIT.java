@@ -31,21 +31,20 @@ final class WriteTimeoutIT {
 
             // A single server writes to its disk before its first membership change.
             cluster.node("s2").agent().spawn();
-            await().atMost(TIMEOUT)
-                    .until(() -> leader.agent().log().contains("Raft configuration changed"));
+            await().until(() -> leader.agent().log().contains("Raft configuration changed"));
 
             // One other server is no quorum, so the leader cannot transfer leadership when its disk
             // hangs. It starts a membership change, which blocks on the disk.
             leader.hangDisk();
             cluster.node("s3").agent().spawn();
-            await().atMost(TIMEOUT).until(() -> isChangingMembers(leader));
+            await().until(() -> isChangingMembers(leader));
 
             RegistryClient.Response response = client.put("/v1/kv/stalled", VALUE, TIMEOUT);
             assertThat(response.isOk()).isFalse();
             assertThat(response.text()).contains("timed out after 30s waiting for the Raft log");
 
             leader.resumeDisk();
-            await().atMost(TIMEOUT).until(() -> client.put("/v1/kv/after", VALUE, TIMEOUT).isOk());
+            await().until(() -> client.put("/v1/kv/after", VALUE, TIMEOUT).isOk());
         }
     }
 

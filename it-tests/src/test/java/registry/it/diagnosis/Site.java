@@ -86,8 +86,7 @@ final class Site implements AutoCloseable {
                             "lb.yaml");
         }
         if (haproxy == null) {
-            await().atMost(PROCESS_TIMEOUT)
-                    .until(() -> Files.exists(directory.resolve("haproxy.cfg")));
+            await().until(() -> Files.exists(directory.resolve("haproxy.cfg")));
             haproxy =
                     spawn(
                             "haproxy",

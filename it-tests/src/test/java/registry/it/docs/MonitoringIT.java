@@ -96,8 +96,7 @@ final class MonitoringIT {
                     .isTrue();
 
             Set<String> pending = queries();
-            await().atMost(TIMEOUT)
-                    .pollInterval(Duration.ofMillis(250))
+            await().pollInterval(Duration.ofMillis(250))
                     .ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> {
                         first.client().put("/v1/kv/load", new byte[1], TIMEOUT);
@@ -118,14 +117,13 @@ final class MonitoringIT {
                         assertThat(pending).as("queries without data").isEmpty();
                     });
 
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> {
-                        for (String condition : rules().findValuesAsText("expr")) {
-                            assertThat(query(prometheus, condition))
-                                    .as("alert in a healthy cluster: %s", condition)
-                                    .isEmpty();
-                        }
-                    });
+            await().untilAsserted(() -> {
+                for (String condition : rules().findValuesAsText("expr")) {
+                    assertThat(query(prometheus, condition))
+                            .as("alert in a healthy cluster: %s", condition)
+                            .isEmpty();
+                }
+            });
             for (AgentProcess agent : List.of(first, second)) {
                 assertEachMetricHasHelp(
                         agent.client().get("/v1/agent/metrics?format=prometheus", TIMEOUT).text());

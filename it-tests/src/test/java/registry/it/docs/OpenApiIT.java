@@ -133,8 +133,7 @@ final class OpenApiIT {
                         .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
                         .start()) {
             RegistryClient client = agent.client();
-            await().atMost(TIMEOUT)
-                    .until(() -> client.get("/v1/operator/autopilot/health", TIMEOUT).isOk());
+            await().until(() -> client.get("/v1/operator/autopilot/health", TIMEOUT).isOk());
             send(client, WRITES);
             assertEachSecuritySchemeIsAccepted(client);
             readEverything(client);

@@ -1,5 +1,7 @@
 package registry.it.haproxy;
 
+import static registry.testsupport.Waits.WAIT_SECONDS;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
@@ -130,7 +132,7 @@ record ChangeScenarios(HaproxyEnvironment site) {
                     TimeUnit.MICROSECONDS);
             load.runFor(time);
             scheduler.shutdown();
-            if (!scheduler.awaitTermination(30, TimeUnit.SECONDS)) {
+            if (!scheduler.awaitTermination(WAIT_SECONDS, TimeUnit.SECONDS)) {
                 throw new IllegalStateException(
                         "timed out waiting for the registry to accept the check updates");
             }

@@ -2,6 +2,7 @@ package registry.it.haproxy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.net.InetAddress;
@@ -10,7 +11,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Predicate;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -128,9 +128,7 @@ final class HaproxyChangeIT {
         HaproxyEnvironment.await(() ->
                 registry.put(key + "?acquire=" + session, "earlier".getBytes(UTF_8), TIMEOUT)
                         .isOk());
-        Awaitility.await()
-                .atMost(TIMEOUT)
-                .until(() -> registry.get(key + "?raw", TIMEOUT).text().contains("inSync"));
+        awaitWakeUp().until(() -> registry.get(key + "?raw", TIMEOUT).text().contains("inSync"));
         assertThat(registry.get(key, TIMEOUT).text()).contains(session);
     }
 
@@ -140,8 +138,7 @@ final class HaproxyChangeIT {
      */
     private static JsonNode awaitReport(Predicate<String> session) {
         String reports = "/v1/kv/registry-haproxy/?recurse";
-        return Awaitility.await()
-                .atMost(TIMEOUT)
+        return awaitWakeUp()
                 .until(
                         () -> Json.tree(site.agent().client().get(reports, TIMEOUT).body()).path(0),
                         entry ->

@@ -46,7 +46,6 @@ final class HaproxyEnvironment implements AutoCloseable {
     static final String WEB = "web";
     static final int BACKENDS = 3;
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     private final Path directory;
     private final HaproxySocket socket;
@@ -257,7 +256,6 @@ final class HaproxyEnvironment implements AutoCloseable {
         return Awaitility.await()
                 .pollInSameThread()
                 .pollDelay(Duration.ZERO)
-                .atMost(TIMEOUT)
                 .until(socket::configVersion, version -> !version.isEmpty());
     }
 
@@ -354,7 +352,6 @@ final class HaproxyEnvironment implements AutoCloseable {
     void reloadHaproxy() {
         long before = socket.workerPid();
         Awaitility.await()
-                .atMost(TIMEOUT)
                 .pollDelay(Duration.ZERO)
                 .ignoreExceptionsInstanceOf(ConditionTimeoutException.class)
                 .until(() -> {
@@ -538,7 +535,6 @@ final class HaproxyEnvironment implements AutoCloseable {
                 .pollInterval(
                         IterativePollInterval.iterative(
                                 HaproxyEnvironment::nextPollInterval, Duration.ofMillis(1)))
-                .atMost(TIMEOUT)
                 .until(condition);
     }
 

@@ -1,6 +1,5 @@
 package registry.it.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
@@ -70,8 +69,7 @@ final class KvPrimaryIT {
     }
 
     private static void awaitPrimary(HaproxyEnvironment site, EchoBackend primary) {
-        await().atMost(90, SECONDS)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(() -> {
                     try (var client = new EchoClient(Protocol.TCP, site.frontendPort(), "")) {
                         return client.ping().equals(primary.name());

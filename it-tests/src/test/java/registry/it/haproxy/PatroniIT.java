@@ -1,7 +1,6 @@
 package registry.it.haproxy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -102,7 +101,7 @@ final class PatroniIT {
             try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
                 try {
                     first.start();
-                    await().atMost(3, MINUTES).ignoreExceptions().until(() -> createTable(site));
+                    await().ignoreExceptions().until(() -> createTable(site));
                     for (int number = 0; number < POOL_SIZE; number++) {
                         int client = number;
                         clients.execute(() -> write(client, site.frontendPort()));
@@ -151,8 +150,7 @@ final class PatroniIT {
         String request =
                 "{\"leader\": \"%s\", \"candidate\": \"%s\"}"
                         .formatted(second.address(), first.address());
-        await().atMost(3, MINUTES)
-                .pollInterval(Duration.ofSeconds(1))
+        await().pollInterval(Duration.ofSeconds(1))
                 .ignoreExceptions()
                 .until(() ->
                         callPatroni(first, "GET", "/primary", "")
@@ -171,8 +169,7 @@ final class PatroniIT {
 
     /** Waits until the member is a replica and HAProxy's health check has marked it as down. */
     private void awaitReplica(HaproxyEnvironment site, PatroniMember member) {
-        await().atMost(3, MINUTES)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(() ->
                         callPatroni(member, "GET", "/replica?lag=1MB", "")
                                 && isDownInHaproxy(site, member));
@@ -199,11 +196,10 @@ final class PatroniIT {
 
     private void awaitWritesOn(PatroniMember primary) {
         lastWrite.clear();
-        await().atMost(3, MINUTES)
-                .untilAsserted(() ->
-                        assertThat(List.copyOf(lastWrite.values()))
-                                .hasSize(POOL_SIZE)
-                                .containsOnly(primary.address()));
+        await().untilAsserted(() ->
+                assertThat(List.copyOf(lastWrite.values()))
+                        .hasSize(POOL_SIZE)
+                        .containsOnly(primary.address()));
     }
 
     private static boolean createTable(HaproxyEnvironment site) throws IOException {

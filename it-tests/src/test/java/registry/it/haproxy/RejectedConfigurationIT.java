@@ -54,23 +54,19 @@ final class RejectedConfigurationIT {
             HaproxyEnvironment.await(site::isInSync);
             configure(site, ", backend: [http-request nonsense]");
             site.reloadRegistryHaproxy();
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(summary(agent)).contains("haproxy_error"));
+            await().untilAsserted(() -> assertThat(summary(agent)).contains("haproxy_error"));
             assertThat(summary(agent)).doesNotContain("no traffic");
 
             for (int number = 2; number <= 10; number++) {
                 register(site, number);
             }
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
-                            assertThat(summary(agent))
-                                    .contains("no traffic reaches at least 2 instances (n1/web"));
+            await().untilAsserted(() ->
+                    assertThat(summary(agent))
+                            .contains("no traffic reaches at least 2 instances (n1/web"));
 
             configure(site, "");
             site.reloadRegistryHaproxy();
-            await().atMost(TIMEOUT)
-                    .untilAsserted(
-                            () -> assertThat(summary(agent)).doesNotContain("haproxy_error"));
+            await().untilAsserted(() -> assertThat(summary(agent)).doesNotContain("haproxy_error"));
         }
     }
 

@@ -1,6 +1,5 @@
 package registry.it.haproxy;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
@@ -122,8 +121,7 @@ final class SingleWriterIT {
      */
     private static void awaitWriterChange(
             HaproxyEnvironment site, List<EchoClient> pool, EchoBackend writer) throws IOException {
-        await().atMost(90, SECONDS)
-                .pollInterval(Duration.ofMillis(2))
+        await().pollInterval(Duration.ofMillis(2))
                 .ignoreExceptions()
                 .untilAsserted(() -> assertThat(ping(site)).isEqualTo(writer.name()));
         for (EchoClient client : pool) {

@@ -12,14 +12,12 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 import registry.it.AgentProcess;
 import registry.it.Browser;
 
 /** Tests the traffic view of the web UI with an agent, registry-haproxy, HAProxy and Chromium. */
-@Timeout(180)
 final class UiTrafficIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

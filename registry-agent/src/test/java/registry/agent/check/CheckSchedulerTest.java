@@ -3,7 +3,8 @@ package registry.agent.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,7 +40,8 @@ class CheckSchedulerTest {
                 servers,
                 results::add);
         for (int run = 0; run < 3; run++) {
-            assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.passing("hi\n"));
+            assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
+                    .isEqualTo(CheckResult.passing("hi\n"));
         }
     }
 
@@ -47,10 +49,10 @@ class CheckSchedulerTest {
     void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
                 scheduler.start(Checks.script("a", MINUTE, "true"), false, servers, results::add);
-        assertThat(results.poll(20, SECONDS)).isNotNull();
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
-        assertThat(results.poll(20, SECONDS)).isNotNull();
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
     }
 
     @Test
@@ -68,7 +70,7 @@ class CheckSchedulerTest {
                             results.add(result);
                         }));
 
-        await().atMost(20, SECONDS).until(() -> results.size() == 2);
+        awaitWakeUp().until(() -> results.size() == 2);
     }
 
     @Test
@@ -94,14 +96,14 @@ class CheckSchedulerTest {
                 scheduler.start(countingCheck(exit, 3, 0, 2), false, servers, results::add);
         awaitRuns(1);
         job.runNow();
-        assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
 
         Files.writeString(exit, "0");
         for (int runs = 3; runs <= 5; runs++) {
             job.runNow();
             awaitRuns(runs);
         }
-        assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.passing("5\n"));
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("5\n"));
     }
 
     @Test
@@ -111,9 +113,9 @@ class CheckSchedulerTest {
                 scheduler.start(countingCheck(exit, 0, 2, 3), false, servers, results::add);
         awaitRuns(1);
         job.runNow();
-        assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
         job.runNow();
-        assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.critical("3\n"));
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("3\n"));
     }
 
     /** Returns a script check whose output is the number of times that it has run. */
@@ -131,8 +133,7 @@ class CheckSchedulerTest {
 
     private void awaitRuns(int count) {
         Path runs = dir.resolve("runs");
-        await().atMost(20, SECONDS)
-                .until(() -> Files.exists(runs) && Files.readAllLines(runs).size() == count);
+        awaitWakeUp().until(() -> Files.exists(runs) && Files.readAllLines(runs).size() == count);
     }
 
     @Test
@@ -144,11 +145,11 @@ class CheckSchedulerTest {
                         false,
                         servers,
                         results::add);
-        await().atMost(20, SECONDS).until(() -> Files.exists(pid) && Files.size(pid) > 1);
+        awaitWakeUp().until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
         job.stop();
 
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).isEmpty());
         assertThat(results).isEmpty();
@@ -175,7 +176,7 @@ class CheckSchedulerTest {
         scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
                 .start(definition, false, servers, results::add);
 
-        assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }
 
     record BrokenCheck(String broken) implements Check {
@@ -198,7 +199,7 @@ class CheckSchedulerTest {
                         .start(definition, false, servers, results::add);
 
         for (int run = 0; run < 2; run++) {
-            CheckResult result = results.poll(20, SECONDS);
+            CheckResult result = results.poll(WAKEUP_SECONDS, SECONDS);
             assertThat(result.status()).isEqualTo("critical");
             assertThat(result.output()).startsWith("Check failed unexpectedly").endsWith(thrown);
             job.runNow();

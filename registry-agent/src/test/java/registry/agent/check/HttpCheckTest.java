@@ -423,7 +423,7 @@ class HttpCheckTest {
     @Test
     void usesStatusWhenBodyNeverEnds() {
         // Retry, because on a slow host the check can time out before the response starts.
-        await().atMost(Duration.ofSeconds(30)).untilAsserted(HttpCheckTest::checkEndlessBody);
+        await().untilAsserted(HttpCheckTest::checkEndlessBody);
     }
 
     private static void checkEndlessBody() throws Exception {

@@ -2,6 +2,7 @@ package registry.agent.check;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
 
 import java.util.List;
 import java.util.SplittableRandom;
@@ -24,15 +25,15 @@ class RemoteAliasCheckTest {
         CheckScheduler.Job job =
                 scheduler.start(Checks.alias("al", "n2", "web"), false, servers, results::add);
         try {
-            assertThat(results.poll(20, SECONDS))
+            assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));
 
             servers.registerExternally("n2", web());
-            assertThat(results.poll(20, SECONDS))
+            assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.passing("No checks found."));
 
             servers.registerExternally("n2", web(), check("critical"));
-            assertThat(results.poll(20, SECONDS))
+            assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.critical("Aliased check \"alive\" failing: out"));
         } finally {
             job.stop();

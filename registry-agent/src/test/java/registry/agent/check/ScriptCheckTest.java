@@ -1,8 +1,8 @@
 package registry.agent.check;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,15 +80,12 @@ class ScriptCheckTest {
         var timedOut = CheckResult.critical("Timed out (1s) running check\n\nwaiting\n");
 
         // Retry, because on a slow host the timeout can expire before the script reaches "wait".
-        await().atMost(20, SECONDS)
-                .untilAsserted(() -> {
-                    Files.deleteIfExists(pids);
-                    assertThat(ScriptCheck.run(command, Duration.ofSeconds(1), 4096))
-                            .isEqualTo(timedOut);
-                });
+        await().untilAsserted(() -> {
+            Files.deleteIfExists(pids);
+            assertThat(ScriptCheck.run(command, Duration.ofSeconds(1), 4096)).isEqualTo(timedOut);
+        });
         assertThat(Files.readAllLines(pids)).hasSize(3);
-        await().atMost(20, SECONDS)
-                .until(() -> Files.readAllLines(pids).stream().noneMatch(ScriptCheckTest::isAlive));
+        await().until(() -> Files.readAllLines(pids).stream().noneMatch(ScriptCheckTest::isAlive));
     }
 
     @Test
@@ -108,12 +105,11 @@ class ScriptCheckTest {
                                 Thread.currentThread().interrupt();
                             }
                         });
-        await().atMost(20, SECONDS).until(() -> Files.exists(pids) && Files.size(pids) > 1);
+        await().until(() -> Files.exists(pids) && Files.size(pids) > 1);
 
         running.interrupt();
 
-        await().atMost(20, SECONDS)
-                .until(() -> !running.isAlive() && !isAlive(Files.readString(pids).strip()));
+        awaitWakeUp().until(() -> !running.isAlive() && !isAlive(Files.readString(pids).strip()));
     }
 
     private static boolean isAlive(String pid) {

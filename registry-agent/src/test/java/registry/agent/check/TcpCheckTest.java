@@ -3,6 +3,7 @@ package registry.agent.check;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -116,7 +117,7 @@ class TcpCheckTest {
                                             Duration.ofSeconds(10),
                                             4096)))
                     .isEqualTo(CheckResult.passing("TCP+TLS connect " + address + ": Success"));
-            assertThat(requestedNames.poll(30, TimeUnit.SECONDS)).contains("value=db");
+            assertThat(requestedNames.poll(WAIT_SECONDS, TimeUnit.SECONDS)).contains("value=db");
             check = new TcpCheck(address, true);
             assertThat(
                             check.run(
@@ -149,7 +150,8 @@ class TcpCheckTest {
             new TcpCheck("127.0.0.1:" + server.getLocalPort(), true)
                     .run(Checks.context(options, Duration.ofSeconds(30), 4096));
 
-            assertThat(hello.get(30, TimeUnit.SECONDS)).contains((char) sent.length() + sent);
+            assertThat(hello.get(WAIT_SECONDS, TimeUnit.SECONDS))
+                    .contains((char) sent.length() + sent);
         }
     }
 

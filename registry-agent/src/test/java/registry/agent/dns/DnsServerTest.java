@@ -3,6 +3,7 @@ package registry.agent.dns;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -91,7 +92,7 @@ class DnsServerTest {
         resolver.setTimeout(Duration.ofSeconds(8));
         return resolver.sendAsync(DnsQueryHandlerTest.query(name, type))
                 .toCompletableFuture()
-                .get(10, TimeUnit.SECONDS);
+                .get(WAIT_SECONDS, TimeUnit.SECONDS);
     }
 
     private static List<String> answers(Message message) {
@@ -342,8 +343,7 @@ class DnsServerTest {
                     });
         }
         // Retry, because the kernel drops the query if the flood still fills the receive buffer.
-        await().atMost(Duration.ofSeconds(30))
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .untilAsserted(() ->
                         assertThat(answers(query(port, false, "b.node.other.", Type.A)))
                                 .containsExactly("10.0.0.2"));
@@ -354,7 +354,7 @@ class DnsServerTest {
     void breaksForwardingLoopAfterOneQuery() {
         // Retry, because on a slow host the recursor timeout can expire before the query has been
         // sent back to the agent, or before the second recursor has responded.
-        await().atMost(Duration.ofSeconds(60)).untilAsserted(this::assertForwardingLoopIsBroken);
+        await().untilAsserted(this::assertForwardingLoopIsBroken);
     }
 
     private void assertForwardingLoopIsBroken() throws Exception {

@@ -12,7 +12,6 @@ import static registry.agent.gossip.TestNode.start;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -101,7 +100,7 @@ class EncryptedMembershipTest {
             Keyring corrected = keyring(KEY_ONE, file);
             try (var n2 = start(newcomer.with(corrected))) {
                 awaitAll(List.of(n1, n2), 2);
-                await().atMost(Duration.ofSeconds(60)).until(() -> !corrected.isProvisional());
+                await().until(() -> !corrected.isProvisional());
             }
         }
         assertThat(keyring(KEY_TWO, file).keys()).containsExactly(KEY_ONE);

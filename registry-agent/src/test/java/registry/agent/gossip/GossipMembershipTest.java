@@ -10,6 +10,7 @@ import static registry.agent.gossip.TestNode.kill;
 import static registry.agent.gossip.TestNode.node;
 import static registry.agent.gossip.TestNode.start;
 import static registry.agent.gossip.TestNode.statusOf;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -71,7 +72,7 @@ class GossipMembershipTest {
 
         try (var alone = start(TestConfigs.with(config, "options", options))) {
             alone.onFatal(reason::complete);
-            reason.get(20, TimeUnit.SECONDS);
+            reason.get(WAIT_SECONDS, TimeUnit.SECONDS);
         } catch (IOException e) {
             // On a slow host, the last join attempt can fail before startup is complete. In that
             // case, start() throws the error instead of reporting it through onFatal.
@@ -142,9 +143,8 @@ class GossipMembershipTest {
                             List.of(new InetSocketAddress(LOOPBACK, first)),
                             GossipMessage.of(null, 0, List.of(failureReport)));
             // The failure report reaches n3, which refutes it with a new version of its record.
-            await().atMost(20, TimeUnit.SECONDS)
-                    .until(() ->
-                            n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);
+            await().until(() ->
+                    n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);
             assertThat(seen).doesNotContain(Member.FAILED);
         }
     }
@@ -161,12 +161,11 @@ class GossipMembershipTest {
             UUID before = n2.localRecord().process();
             kill(n2);
             try (var restarted = start(node("n2", second, first))) {
-                await().atMost(10, TimeUnit.SECONDS)
-                        .untilAsserted(() -> {
-                            assertThat(n1.table().findByProcess(before)).isEmpty();
-                            assertThat(statusOf(restarted, "n1")).isEqualTo(Member.ALIVE);
-                            assertThat(seen).isNotEmpty();
-                        });
+                await().untilAsserted(() -> {
+                    assertThat(n1.table().findByProcess(before)).isEmpty();
+                    assertThat(statusOf(restarted, "n1")).isEqualTo(Member.ALIVE);
+                    assertThat(seen).isNotEmpty();
+                });
                 assertThat(seen).containsOnly(Member.ALIVE);
             }
         }
@@ -185,15 +184,14 @@ class GossipMembershipTest {
                             + second;
             // Retry, because startup waits only one second for the member list. On a slow host,
             // startup can complete before the node learns of the conflict.
-            await().atMost(60, TimeUnit.SECONDS)
-                    .untilAsserted(() -> {
-                        TestNode duplicate = node(name, freePort(), first).withId(id);
-                        try (var membership = TestNode.prepare(duplicate)) {
-                            assertThatThrownBy(membership::open)
-                                    .isInstanceOf(IOException.class)
-                                    .hasMessageContaining(conflict);
-                        }
-                    });
+            await().untilAsserted(() -> {
+                TestNode duplicate = node(name, freePort(), first).withId(id);
+                try (var membership = TestNode.prepare(duplicate)) {
+                    assertThatThrownBy(membership::open)
+                            .isInstanceOf(IOException.class)
+                            .hasMessageContaining(conflict);
+                }
+            });
             assertThat(statusOf(n1, "n2")).isEqualTo(Member.ALIVE);
             assertThat(n1.members()).hasSize(2);
         }

@@ -11,7 +11,6 @@ import static registry.agent.gossip.TestNode.start;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -43,7 +42,7 @@ class IdentityProbeTest {
     }
 
     private static void awaitResult(int port, Keyring keyring, ProbeResult expected) {
-        await().atMost(Duration.ofSeconds(60)).until(() -> probe(port, N1, keyring) == expected);
+        await().until(() -> probe(port, N1, keyring) == expected);
     }
 
     @ParameterizedTest

@@ -104,8 +104,8 @@ class JoinRulesTest {
             awaitAll(List.of(old, n1), 2);
             kill(old);
             try (var replacement = start(node("new", port))) {
-                await().atMost(TIMEOUT).until(() -> statusOf(replacement, "n1") == Member.ALIVE);
-                await().atMost(TIMEOUT).until(() -> n1.joinTargets().equals(Set.of("id-new")));
+                await().until(() -> statusOf(replacement, "n1") == Member.ALIVE);
+                await().until(() -> n1.joinTargets().equals(Set.of("id-new")));
             }
         }
     }
@@ -118,8 +118,7 @@ class JoinRulesTest {
                 var n2 = start(looping)) {
             awaitAll(List.of(n1, n2), 2);
             kill(n2);
-            await().atMost(TIMEOUT)
-                    .pollInterval(Duration.ofSeconds(1))
+            await().pollInterval(Duration.ofSeconds(1))
                     .until(() -> {
                         awaitPortReleased(looping.port());
                         try (var starting = prepare(looping)) {
@@ -138,8 +137,7 @@ class JoinRulesTest {
                 var n2 = start(node("n2", freePort()))) {
             assertThat(n2.join(List.of("127.0.0.5:" + port))).isOne();
             awaitAll(List.of(n1, n2), 2);
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(n2.joinTargets()).containsExactly("id-n1"));
+            await().untilAsserted(() -> assertThat(n2.joinTargets()).containsExactly("id-n1"));
         }
     }
 
@@ -153,7 +151,7 @@ class JoinRulesTest {
                 n1.table().merge(departed.withState(State.LEFT, System.currentTimeMillis()), 0);
             }
             try (var n2 = start(node("n2", freePort(), port))) {
-                await().atMost(TIMEOUT).until(() -> n2.members().size() == 3_002);
+                await().until(() -> n2.members().size() == 3_002);
             }
         }
     }

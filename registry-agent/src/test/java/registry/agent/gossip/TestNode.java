@@ -123,8 +123,7 @@ public record TestNode(
      * the thread that was blocked on it has woken up.
      */
     static void awaitPortReleased(int port) {
-        await().atMost(20, TimeUnit.SECONDS)
-                .ignoreException(BindException.class)
+        await().ignoreException(BindException.class)
                 .until(() -> {
                     new DatagramSocket(port, LOOPBACK).close();
                     new ServerSocket(port, 1, LOOPBACK).close();
@@ -143,19 +142,17 @@ public record TestNode(
 
     static void awaitStatus(Membership seenBy, String name, int status) {
         await().pollInterval(10, TimeUnit.MILLISECONDS)
-                .atMost(20, TimeUnit.SECONDS)
                 .untilAsserted(() -> assertThat(statusOf(seenBy, name)).isEqualTo(status));
     }
 
     static void awaitAll(List<? extends Membership> members, int count) {
-        await().atMost(20, TimeUnit.SECONDS)
-                .untilAsserted(() -> {
-                    for (Membership m : members) {
-                        assertThat(m.members())
-                                .hasSize(count)
-                                .allMatch(member -> member.status() == Member.ALIVE);
-                    }
-                });
+        await().untilAsserted(() -> {
+            for (Membership m : members) {
+                assertThat(m.members())
+                        .hasSize(count)
+                        .allMatch(member -> member.status() == Member.ALIVE);
+            }
+        });
     }
 
     /** Simulates a killed process by cutting its connections without a graceful shutdown. */

@@ -1,8 +1,7 @@
 package registry.agent.http;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.util.ArrayList;
@@ -44,7 +43,7 @@ class ClientDisconnectTest {
     }
 
     private void awaitBlockedQueries(int count) {
-        await().atMost(10, SECONDS).until(() -> api.servers.blocked.size() == count);
+        awaitWakeUp().until(() -> api.servers.blocked.size() == count);
     }
 
     @Test

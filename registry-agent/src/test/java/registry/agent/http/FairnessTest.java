@@ -1,7 +1,6 @@
 package registry.agent.http;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
-import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -125,7 +124,7 @@ class FairnessTest {
                 }
             });
         }
-        await().atMost(1, MINUTES).until(() -> flooded.get() >= 4);
+        await().until(() -> flooded.get() >= 4);
         assertOtherClientIsServed();
     }
 
@@ -139,7 +138,7 @@ class FairnessTest {
         for (Wire wire : connect(FLOODER, 300)) {
             wire.get("/v1/kv/a");
         }
-        await().atMost(1, MINUTES).until(() -> flooded.get() >= 4);
+        await().until(() -> flooded.get() >= 4);
         assertOtherClientIsServed();
     }
 
@@ -186,13 +185,13 @@ class FairnessTest {
         for (Wire wire : connect(FLOODER, flood)) {
             wire.get("/v1/kv/a");
         }
-        await().atMost(1, MINUTES).until(() -> parsed.get() == flood);
+        await().until(() -> parsed.get() == flood);
         other.get("/v1/kv/a");
-        await().atMost(1, MINUTES).until(() -> otherSelector.get() != null);
+        await().until(() -> otherSelector.get() != null);
         for (Wire wire : followUps) {
             wire.get("/v1/kv/a");
         }
         assertThat(other.response().status()).isEqualTo(200);
-        await().atMost(1, MINUTES).until(() -> finished.get() == flood + followUps.size());
+        await().until(() -> finished.get() == flood + followUps.size());
     }
 }

@@ -3,6 +3,7 @@ package registry.agent.http;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
@@ -78,7 +79,7 @@ class Http2Test {
     }
 
     private void awaitBlockedQueries(int count) {
-        await().atMost(60, SECONDS).until(() -> api.servers.blocked.size() == count);
+        await().until(() -> api.servers.blocked.size() == count);
     }
 
     /**
@@ -94,7 +95,7 @@ class Http2Test {
         leaving.forEach(query -> query.cancel(true));
         awaitBlockedQueries(1);
         api.servers.change();
-        HttpResponse<String> response = staying.get(60, SECONDS);
+        HttpResponse<String> response = staying.get(WAIT_SECONDS, SECONDS);
         assertThat(response.headers().firstValue("X-Consul-Index")).hasValue("8");
         assertThat(client.send(get("/v1/kv/none"), BodyHandlers.ofString()).statusCode())
                 .isEqualTo(404);
@@ -129,16 +130,14 @@ class Http2Test {
         var queries = startBlockingQueries(10);
         // The request from start() can still count toward the limit after its response has arrived,
         // so resend rejected queries until all ten are blocked.
-        await().atMost(60, SECONDS)
-                .until(() -> {
-                    if (queries.removeIf(CompletableFuture::isDone)) {
-                        queries.addAll(startBlockingQueries(10 - queries.size()));
-                    }
-                    return api.servers.blocked.size() == 10;
-                });
+        await().until(() -> {
+            if (queries.removeIf(CompletableFuture::isDone)) {
+                queries.addAll(startBlockingQueries(10 - queries.size()));
+            }
+            return api.servers.blocked.size() == 10;
+        });
         queries.addAll(startBlockingQueries(4));
-        await().atMost(60, SECONDS)
-                .until(() -> queries.stream().filter(CompletableFuture::isDone).count() == 4);
+        await().until(() -> queries.stream().filter(CompletableFuture::isDone).count() == 4);
         for (var query : queries) {
             if (query.isDone()) {
                 assertThat(query.get().statusCode()).isEqualTo(429);
@@ -146,10 +145,8 @@ class Http2Test {
         }
         queries.forEach(query -> query.cancel(true));
         awaitBlockedQueries(0);
-        await().atMost(60, SECONDS)
-                .until(() ->
-                        client.send(get("/v1/kv/none"), BodyHandlers.ofString()).statusCode()
-                                == 404);
+        await().until(() ->
+                client.send(get("/v1/kv/none"), BodyHandlers.ofString()).statusCode() == 404);
     }
 
     @Test
@@ -160,7 +157,7 @@ class Http2Test {
         assertThat(log.statusCode()).isEqualTo(200);
         assertThat(api.http.openStreamCount()).isEqualTo(1);
         log.body().close();
-        await().atMost(60, SECONDS).until(() -> api.http.openStreamCount() == 0);
+        await().until(() -> api.http.openStreamCount() == 0);
     }
 
     @Test

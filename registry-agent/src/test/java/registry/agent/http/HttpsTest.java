@@ -1,6 +1,5 @@
 package registry.agent.http;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -207,11 +206,11 @@ class HttpsTest {
                 leaving.add(wire);
                 wire.get(BLOCKING_QUERY);
             }
-            await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 21);
+            await().until(() -> api.servers.blocked.size() == 21);
             for (Wire wire : leaving) {
                 wire.close();
             }
-            await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 1);
+            await().until(() -> api.servers.blocked.size() == 1);
             api.servers.change();
             assertThat(staying.response().header("X-Consul-Index")).isEqualTo("8");
             staying.get("/v1/kv/none");
@@ -283,8 +282,7 @@ class HttpsTest {
         // Retry the first connection, because even a valid handshake can exceed the 2-second
         // timeout on a busy host.
         try (Wire established =
-                        await().atMost(60, SECONDS)
-                                .ignoreExceptions()
+                        await().ignoreExceptions()
                                 .until(this::establishConnection, Objects::nonNull);
                 var silent = new Wire(api.http.securePort())) {
             assertThat(silent.isClosed()).isTrue();

@@ -1,8 +1,7 @@
 package registry.agent.http;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.net.SocketException;
@@ -181,13 +180,13 @@ class LimitsTest {
                     // The server has closed the connection before the last byte.
                 }
             }
-            await().atMost(20, SECONDS)
+            awaitWakeUp()
                     .until(() -> wires.stream().filter(LimitsTest::isClosedByAgent).count() >= 9);
             assertThat(many.send("GET", "/v1/kv/x").status()).isEqualTo(404);
             for (Wire wire : wires) {
                 wire.close();
             }
-            await().atMost(20, SECONDS)
+            awaitWakeUp()
                     .ignoreExceptionsInstanceOf(SocketException.class)
                     .until(() ->
                             many.send("GET", "/v1/kv/x", "X: " + "x".repeat(900_000)).status()
@@ -271,14 +270,15 @@ class LimitsTest {
         // Retry on I/O errors, because the server closes an excess connection if its request does
         // not arrive within two seconds.
         Wire.Response response =
-                await().ignoreExceptionsInstanceOf(IOException.class)
+                awaitWakeUp()
+                        .ignoreExceptionsInstanceOf(IOException.class)
                         .until(() -> api.send("GET", "/v1/kv/none"), Objects::nonNull);
         assertThat(response.status()).isEqualTo(429);
         assertThat(response.text()).contains("limits.http_max_conns_per_client");
         for (Wire wire : wires) {
             wire.close();
         }
-        await().atMost(10, SECONDS)
+        awaitWakeUp()
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(
                         () -> assertThat(api.send("GET", "/v1/kv/none").status()).isEqualTo(404));

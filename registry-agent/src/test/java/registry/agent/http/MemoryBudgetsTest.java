@@ -3,6 +3,7 @@ package registry.agent.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.util.ArrayList;
@@ -64,7 +65,7 @@ class MemoryBudgetsTest {
         for (Wire wire : pending) {
             wire.close();
         }
-        await().until(() -> quota.queueLength() == 0);
+        awaitWakeUp().until(() -> quota.queueLength() == 0);
         assertThat(api.servers.writes).isEmpty();
     }
 

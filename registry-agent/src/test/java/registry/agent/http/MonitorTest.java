@@ -1,18 +1,15 @@
 package registry.agent.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** Tests the log stream of {@code /v1/agent/monitor}. */
-@Timeout(60)
 class MonitorTest {
     private static final String MONITOR = "/v1/agent/monitor";
 
@@ -41,8 +38,8 @@ class MonitorTest {
                 assertThat(new String(wire.chunk(), UTF_8)).isEqualTo("line " + n + "\n");
             }
         }
-        await().atMost(10, SECONDS).until(api.taps::isEmpty);
-        await().untilAsserted(() -> assertThat(api.http.openStreamCount()).isZero());
+        awaitWakeUp().until(api.taps::isEmpty);
+        awaitWakeUp().untilAsserted(() -> assertThat(api.http.openStreamCount()).isZero());
     }
 
     @Test

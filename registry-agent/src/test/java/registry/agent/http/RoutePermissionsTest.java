@@ -3,6 +3,7 @@ package registry.agent.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
@@ -602,7 +603,7 @@ class RoutePermissionsTest {
             client.http.start();
             await().untilAsserted(() ->
                     assertThat(client.send("GET", "/v1/agent/self").status()).isEqualTo(403));
-            await().untilAsserted(() -> assertThat(client.tokens.isAclEnabled()).isTrue());
+            awaitWakeUp().untilAsserted(() -> assertThat(client.tokens.isAclEnabled()).isTrue());
         }
         var sent = new ConcurrentLinkedQueue<String>();
         var silent =
@@ -645,15 +646,17 @@ class RoutePermissionsTest {
         servers.cut(false);
         // After the outage, the agent resolves the token again, because the default policy may have
         // changed.
-        await().until(() -> servers.resolutionCount.get() > before);
+        awaitWakeUp().until(() -> servers.resolutionCount.get() > before);
         // Change the token's policy. The agent sees this change only if its blocking query for the
         // token has resumed.
         String policy = sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
         sendAsRoot("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
-        await().untilAsserted(
+        awaitWakeUp()
+                .untilAsserted(
                         () -> assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
         sendAsRoot("PUT", "/v1/acl/policy/" + policy, created);
-        await().untilAsserted(
+        awaitWakeUp()
+                .untilAsserted(
                         () -> assertThat(send(secret, "GET", self, "").status()).isEqualTo(200));
 
         try (Wire log = api.wire()) {
@@ -665,8 +668,9 @@ class RoutePermissionsTest {
             log.readHeaders();
             assertThat(new String(log.chunk(), UTF_8)).isEqualTo("seen");
             sendAsRoot("DELETE", "/v1/acl/token/" + token.path("AccessorID").asText(), "");
-            await().untilAsserted(() ->
-                    assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
+            awaitWakeUp()
+                    .untilAsserted(() ->
+                            assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
             api.taps.forEach(tap -> tap.accept("hidden"));
             assertThat(log.chunk()).as("the stream ends without the hidden line").isEmpty();
         }
@@ -764,12 +768,14 @@ class RoutePermissionsTest {
                 assertThat(self(agent, "root")).isEqualTo(200);
                 assertThat(self(agent, "unknown")).isEqualTo(403);
                 servers.cut(true);
-                await().untilAsserted(
+                awaitWakeUp()
+                        .untilAsserted(
                                 () -> assertThat(self(agent, "root")).isEqualTo(withoutServers));
                 assertThat(self(agent, "unknown")).as(policy).isEqualTo(withoutServers);
                 servers.cut(false);
-                await().untilAsserted(() -> assertThat(self(agent, "root")).isEqualTo(200));
-                await().untilAsserted(() -> assertThat(self(agent, "unknown")).isEqualTo(403));
+                awaitWakeUp().untilAsserted(() -> assertThat(self(agent, "root")).isEqualTo(200));
+                awaitWakeUp()
+                        .untilAsserted(() -> assertThat(self(agent, "unknown")).isEqualTo(403));
             }
         }
     }
@@ -787,7 +793,7 @@ class RoutePermissionsTest {
                 assertThat(status).isEqualTo(200);
             }
             agent.servers.failure = ApiException.noLeader();
-            await().untilAsserted(() -> assertThat(self(agent, "short")).isEqualTo(403));
+            awaitWakeUp().untilAsserted(() -> assertThat(self(agent, "short")).isEqualTo(403));
             assertThat(Instant.now()).isAfter(end);
         }
     }
@@ -801,7 +807,8 @@ class RoutePermissionsTest {
         servers.aclDisabled = true;
         assertThat(send("", "GET", "/v1/agent/self", "").status()).isEqualTo(200);
         servers.aclDisabled = false;
-        await().untilAsserted(() ->
-                assertThat(send("", "GET", "/v1/agent/self", "").status()).isEqualTo(403));
+        awaitWakeUp()
+                .untilAsserted(() ->
+                        assertThat(send("", "GET", "/v1/agent/self", "").status()).isEqualTo(403));
     }
 }

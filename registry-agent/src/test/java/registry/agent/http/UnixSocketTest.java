@@ -1,7 +1,6 @@
 package registry.agent.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -100,11 +99,11 @@ class UnixSocketTest {
                                     .getBytes(UTF_8)));
             channels.add(channel);
         }
-        await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 10);
+        await().until(() -> api.servers.blocked.size() == 10);
         for (SocketChannel channel : channels) {
             channel.close();
         }
-        await().atMost(30, SECONDS).until(() -> api.servers.blocked.isEmpty());
+        await().until(() -> api.servers.blocked.isEmpty());
         var responses = new ArrayList<RegistryClient.Response>();
         Thread requester =
                 Thread.ofVirtual()
@@ -115,7 +114,7 @@ class UnixSocketTest {
                                 // The assertion below fails if there is no response.
                             }
                         });
-        await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 1);
+        await().until(() -> api.servers.blocked.size() == 1);
         api.servers.change();
         requester.join();
         assertThat(responses.getFirst().index()).hasValue(8);
@@ -133,11 +132,9 @@ class UnixSocketTest {
 
     /** A closed listener stays open while a process that another test is spawning has a copy. */
     private void awaitRefusal() {
-        await().atMost(30, SECONDS)
-                .untilAsserted(() ->
-                        assertThatThrownBy(() -> client().get("/v1/agent/self", TIMEOUT))
-                                .hasMessage(
-                                        "dial unix " + socket + ": connect: connection refused"));
+        await().untilAsserted(() ->
+                assertThatThrownBy(() -> client().get("/v1/agent/self", TIMEOUT))
+                        .hasMessage("dial unix " + socket + ": connect: connection refused"));
     }
 
     @Test

@@ -8,6 +8,7 @@ import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.nio.file.Path;
 import java.time.Duration;
@@ -50,7 +51,7 @@ class CatalogSyncTest {
     void registersNodeAndFileDefinitionsOnStart() throws Exception {
         open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
 
-        await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", "t").equals("passing"));
         assertThat(servers.node("n1").id()).isEqualTo("11111111-2222-3333-4444-555555555501");
         assertThat(servers.node("n1").taggedAddresses()).containsEntry("lan", "10.0.0.1");
         assertThat(servers.node("n1").meta()).containsEntry("consul-network-segment", "");
@@ -62,7 +63,7 @@ class CatalogSyncTest {
         open(files(service("web", "web")));
         servers.up();
 
-        await().atMost(10, SECONDS).until(() -> servers.services("n1").containsKey("web"));
+        awaitWakeUp().until(() -> servers.services("n1").containsKey("web"));
     }
 
     @Test
@@ -77,7 +78,7 @@ class CatalogSyncTest {
         servers.registerExternally("n2", instance("others", List.of()));
         open(NO_DEFINITIONS);
 
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .untilAsserted(() -> {
                     assertThat(servers.services("n1")).containsOnlyKeys("consul");
                     assertThat(servers.checks("n1")).containsOnlyKeys(HealthCheck.SERF_HEALTH);
@@ -90,7 +91,7 @@ class CatalogSyncTest {
         servers.registerExternally("n1", NodeService.of("consul", "web", List.of(), null, 80));
         open(NO_DEFINITIONS);
 
-        await().atMost(20, SECONDS).until(() -> servers.services("n1").isEmpty());
+        awaitWakeUp().until(() -> servers.services("n1").isEmpty());
     }
 
     @Test
@@ -98,23 +99,21 @@ class CatalogSyncTest {
         servers.registerExternally("n1", NodeService.of("web", "db", List.of("other"), null, 80));
         open(files(service("web", "web", 80, List.of("a"), true)));
 
-        await().atMost(20, SECONDS)
-                .until(() -> servers.services("n1").get("web").service().equals("web"));
+        awaitWakeUp().until(() -> servers.services("n1").get("web").service().equals("web"));
         assertThat(servers.services("n1").get("web").tags()).containsExactly("a");
     }
 
     @Test
     void restoresEntriesDeletedFromCatalog() throws Exception {
         open(files(service("web", "web", Checks.ttl("t", TTL), Checks.ttl("u", TTL))));
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 2);
+        awaitWakeUp().until(() -> servers.checks("n1").size() == 2);
 
         servers.deregisterExternally("n1", "", "u");
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 2);
+        awaitWakeUp().until(() -> servers.checks("n1").size() == 2);
         servers.deregisterExternally("n1", "web", "");
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 2);
+        awaitWakeUp().until(() -> servers.checks("n1").size() == 2);
         servers.deregisterExternally("n1", "", "");
-        await().atMost(20, SECONDS)
-                .until(() -> servers.checks("n1").size() == 2 && servers.node("n1") != null);
+        awaitWakeUp().until(() -> servers.checks("n1").size() == 2 && servers.node("n1") != null);
     }
 
     @Test
@@ -171,7 +170,7 @@ class CatalogSyncTest {
     }
 
     private void awaitPassing(String checkId) {
-        await().atMost(20, SECONDS).until(() -> servers.status("n1", checkId).equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", checkId).equals("passing"));
     }
 
     /** Changes the checks as the leader does when a failed node returns. */
@@ -189,12 +188,11 @@ class CatalogSyncTest {
     @Test
     void revertsExternalChangeToService() throws Exception {
         open(files(service("web", "web", 80, List.of("a"), false)));
-        await().atMost(20, SECONDS).until(() -> servers.services("n1").containsKey("web"));
+        awaitWakeUp().until(() -> servers.services("n1").containsKey("web"));
 
         servers.registerExternally("n1", instance("web", List.of("other")));
 
-        await().atMost(20, SECONDS)
-                .until(() -> servers.services("n1").get("web").tags().equals(List.of("a")));
+        awaitWakeUp().until(() -> servers.services("n1").get("web").tags().equals(List.of("a")));
     }
 
     @Test
@@ -202,7 +200,7 @@ class CatalogSyncTest {
         Definitions files =
                 files(service("web", "web", 80, List.of("a"), true, Checks.ttl("t", TTL)));
         LocalState state = open(files);
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
+        awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
         String hash = state.service("web").orElseThrow().contentHash();
 
         servers.registerExternally(
@@ -213,8 +211,7 @@ class CatalogSyncTest {
                         """
                                 .getBytes(UTF_8),
                         NodeService.class));
-        await().atMost(20, SECONDS)
-                .until(() -> state.services().get("web").tags().equals(List.of("other")));
+        awaitWakeUp().until(() -> state.services().get("web").tags().equals(List.of("other")));
         assertThat(state.checks().get("t").serviceTags()).containsExactly("other");
         assertThat(state.service("web").orElseThrow().contentHash()).isNotEqualTo(hash);
 
@@ -222,8 +219,7 @@ class CatalogSyncTest {
         // still has the original tags.
         local.close();
         LocalState restarted = open(files);
-        await().atMost(20, SECONDS)
-                .until(() -> restarted.services().get("web").tags().equals(List.of("other")));
+        awaitWakeUp().until(() -> restarted.services().get("web").tags().equals(List.of("other")));
         assertThat(servers.services("n1").get("web").tags()).containsExactly("other");
 
         // An explicit re-registration replaces the tags adopted from the catalog.
@@ -239,8 +235,7 @@ class CatalogSyncTest {
         state.addService(ALLOW_ALL, service("web", "web", 80, List.of("new"), true), false);
         servers.up();
 
-        await().atMost(20, SECONDS)
-                .until(() -> servers.services("n1").get("web").tags().equals(List.of("new")));
+        awaitWakeUp().until(() -> servers.services("n1").get("web").tags().equals(List.of("new")));
         assertThat(state.services().get("web").tags()).containsExactly("new");
     }
 
@@ -250,11 +245,10 @@ class CatalogSyncTest {
         var moving = Checks.ttl("t", TTL, "passing");
         LocalState state =
                 open(new Definitions(services, List.of(Checks.onService(moving, "a")), List.of()));
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
+        awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
 
         state.reload(new Definitions(services, List.of(Checks.onService(moving, "b")), List.of()));
-        await().atMost(20, SECONDS)
-                .until(() -> servers.checks("n1").get("t").serviceId().equals("b"));
+        awaitWakeUp().until(() -> servers.checks("n1").get("t").serviceId().equals("b"));
         // By the time this registration returns, the changes from the reload have been pushed.
         state.addService(ALLOW_ALL, service("c", "c"), false);
         assertThat(servers.checks("n1")).containsOnlyKeys("t");
@@ -264,13 +258,13 @@ class CatalogSyncTest {
     void syncsWhenLeaderAppearsRightAfterFailedAttempt() throws Exception {
         servers.downUntilObserved();
         open(files(service("web", "web")));
-        await().atMost(20, SECONDS).until(() -> servers.services("n1").containsKey("web"));
+        awaitWakeUp().until(() -> servers.services("n1").containsKey("web"));
     }
 
     @Test
     void syncsStatusBeforeTtlUpdateReturns() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL))));
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
+        awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
         for (String status : List.of("passing", "warning", "critical", "passing")) {
             state.updateTtl(ALLOW_ALL, "t", status, "");
             assertThat(servers.status("n1", "t")).isEqualTo(status);
@@ -282,10 +276,10 @@ class CatalogSyncTest {
         servers.rejectService("bad");
         LocalState state =
                 open(files(service("bad", "bad"), service("good", "good", Checks.ttl("t", TTL))));
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
+        awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
 
         state.updateTtl(ALLOW_ALL, "t", "passing", "");
-        await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", "t").equals("passing"));
         servers.rejectService("");
         state.addService(ALLOW_ALL, service("bad", "bad"), false);
         assertThat(servers.services("n1")).containsKeys("bad", "good");
@@ -300,7 +294,7 @@ class CatalogSyncTest {
                 IntStream.range(0, 200).mapToObj(i -> (i % 10 == 0 ? "good" : "bad") + i);
         open(files(ids.map(id -> service(id, id)).toArray(ServiceDefinition[]::new)));
 
-        await().atMost(20, SECONDS).until(() -> servers.services("n1").size() == 20);
+        awaitWakeUp().until(() -> servers.services("n1").size() == 20);
     }
 
     @Test
@@ -308,7 +302,7 @@ class CatalogSyncTest {
         servers.rejectReadsAsTooLarge();
         open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
 
-        await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", "t").equals("passing"));
     }
 
     @Test
@@ -319,7 +313,7 @@ class CatalogSyncTest {
                                 .mapToObj(i -> Checks.ttl("c" + i, TTL))
                                 .toArray(CheckDefinition[]::new)));
 
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 300);
+        awaitWakeUp().until(() -> servers.checks("n1").size() == 300);
         assertThat(servers.registrations()).allMatch(request -> request.checks().size() <= 256);
     }
 
@@ -332,16 +326,16 @@ class CatalogSyncTest {
         state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
         // Wait for the listener, because the anti-entropy thread may push the service first and
         // call the listener only after addService() has returned.
-        await().until(() -> Map.of("bad", "Invalid service address").equals(reported.get()));
+        awaitWakeUp().until(() -> Map.of("bad", "Invalid service address").equals(reported.get()));
         servers.rejectService("");
         state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
-        await().until(() -> reported.get().isEmpty());
+        awaitWakeUp().until(() -> reported.get().isEmpty());
     }
 
     @Test
     void syncsCheckResultsWhenNodeUpdateIsDenied() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
-        await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", "t").equals("passing"));
         servers.denyNodeUpdates();
         servers.registerExternally("n1", instance("web", List.of()));
         state.updateTtl(ALLOW_ALL, "t", "critical", "");
@@ -353,7 +347,7 @@ class CatalogSyncTest {
         servers.denyNodeUpdates();
         open(files(service("web", "web").with("secret", List.of(), Weights.DEFAULT)));
 
-        await().atMost(20, SECONDS).until(() -> servers.services("n1").containsKey("web"));
+        awaitWakeUp().until(() -> servers.services("n1").containsKey("web"));
     }
 
     @Test
@@ -370,7 +364,7 @@ class CatalogSyncTest {
     @Test
     void syncsChangedNodeMetadata() throws Exception {
         LocalState state = open(NO_DEFINITIONS);
-        await().atMost(20, SECONDS).until(() -> servers.node("n1") != null);
+        awaitWakeUp().until(() -> servers.node("n1") != null);
         var node = LocalFixture.node();
         var meta = new TreeMap<>(Map.of("rack", "r1"));
         state.updateNode(
@@ -385,13 +379,13 @@ class CatalogSyncTest {
                         0,
                         0));
 
-        await().atMost(20, SECONDS).until(() -> servers.node("n1").meta().containsKey("rack"));
+        awaitWakeUp().until(() -> servers.node("n1").meta().containsKey("rack"));
     }
 
     @Test
     void pushesNothingWhenStateIsUnchanged() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
-        await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
+        awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
         state.updateTtl(ALLOW_ALL, "t", "passing", "");
         // The first sync pushes the node concurrently with the service. Registering a node-level
         // check waits for that push, so that it is not counted below.
@@ -410,7 +404,7 @@ class CatalogSyncTest {
     @Test
     void debouncesFullSyncDuringBurstOfChanges() throws Exception {
         LocalState state = open(NO_DEFINITIONS);
-        await().atMost(20, SECONDS).until(() -> servers.node("n1") != null);
+        awaitWakeUp().until(() -> servers.node("n1") != null);
         int before = servers.fullSyncCount();
         int pauses = 0;
         long begin = System.nanoTime();
@@ -422,7 +416,7 @@ class CatalogSyncTest {
             last = now;
         }
         assertThat(servers.fullSyncCount() - before).isLessThanOrEqualTo(2 + pauses);
-        await().atMost(20, SECONDS).until(() -> servers.fullSyncCount() > before);
+        awaitWakeUp().until(() -> servers.fullSyncCount() > before);
     }
 
     private static NodeService instance(String id, List<String> tags) {

@@ -1,13 +1,13 @@
 package registry.agent.local;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
+import static registry.testsupport.Waits.WAIT_MILLIS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -73,7 +73,7 @@ class LocalStateTest {
      * before registering any service, because a service registration also creates the node.
      */
     private void awaitNodeRegistration() {
-        await().atMost(20, SECONDS).until(() -> servers.node("n1") != null);
+        awaitWakeUp().until(() -> servers.node("n1") != null);
     }
 
     private static CheckDefinition ttl(String id) {
@@ -101,7 +101,7 @@ class LocalStateTest {
         open(files(Checks.tcp("of a file", TTL, metadata)));
         state.addCheck(ALLOW_ALL, Checks.tcp("of the API", TTL, metadata));
         clock.advance(Duration.ofSeconds(1));
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         state.checks().values().stream()
                                 .noneMatch(check -> check.output().isEmpty()));
@@ -225,7 +225,7 @@ class LocalStateTest {
     @Test
     void reregistrationKeepsStateOfUnchangedChecks() throws Exception {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
-            server.setSoTimeout(20_000);
+            server.setSoTimeout(WAIT_MILLIS);
             String address = "127.0.0.1:" + server.getLocalPort();
             CheckDefinition open = Checks.tcp("open", Duration.ofHours(1), address);
             ServiceDefinition web = service("web", "web", open, Checks.ttl("t", TTL));
@@ -236,7 +236,7 @@ class LocalStateTest {
             state.updateTtl(ALLOW_ALL, "alone", "warning", "hm");
             clock.advance(Duration.ofSeconds(1));
             server.accept().close();
-            await().atMost(20, SECONDS).until(() -> status("open").equals("passing"));
+            awaitWakeUp().until(() -> status("open").equals("passing"));
             var health = state.checks();
 
             for (int times = 0; times < 3; times++) {
@@ -250,7 +250,7 @@ class LocalStateTest {
                 server.accept().close();
             }
             clock.advance(TTL);
-            await().atMost(20, SECONDS).until(() -> status("t").equals("critical"));
+            awaitWakeUp().until(() -> status("t").equals("critical"));
         }
     }
 
@@ -346,7 +346,7 @@ class LocalStateTest {
         add(service("web", "web", Checks.ttl("a", TTL)));
         state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
 
-        await().atMost(20, SECONDS).until(() -> servers.status("n1", "a").equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", "a").equals("passing"));
         assertThat(servers.checks("n1").get("a").output()).isEqualTo("fine");
     }
 
@@ -356,8 +356,7 @@ class LocalStateTest {
         add(service("web", "web", Checks.ttl("a", Duration.ofHours(1), "passing")));
         state.updateTtl(ALLOW_ALL, "a", "passing", "one");
         // The first output of a check is synced immediately. Only later changes are deferred.
-        await().atMost(20, SECONDS)
-                .until(() -> servers.checks("n1").get("a").output().equals("one"));
+        awaitWakeUp().until(() -> servers.checks("n1").get("a").output().equals("one"));
         long before = servers.callCount();
         state.updateTtl(ALLOW_ALL, "a", "passing", "two");
         clock.advance(Duration.ofSeconds(140));
@@ -365,8 +364,7 @@ class LocalStateTest {
         assertThat(state.checks().get("a").output()).isEqualTo("two");
 
         clock.advance(Duration.ofSeconds(320));
-        await().atMost(20, SECONDS)
-                .until(() -> servers.checks("n1").get("a").output().equals("two"));
+        awaitWakeUp().until(() -> servers.checks("n1").get("a").output().equals("two"));
     }
 
     @Test
@@ -403,7 +401,7 @@ class LocalStateTest {
         assertThat(status("a")).isEqualTo("passing");
 
         clock.advance(Duration.ofMillis(1));
-        await().atMost(20, SECONDS).until(() -> status("a").equals("critical"));
+        awaitWakeUp().until(() -> status("a").equals("critical"));
         assertThat(state.checks().get("a").output())
                 .isEqualTo("TTL expired (last output before timeout follows): fine");
     }
@@ -483,13 +481,12 @@ class LocalStateTest {
                         "web",
                         Checks.reaped("a", Duration.ofSeconds(10), Duration.ofSeconds(5))));
         clock.advance(Duration.ofSeconds(10));
-        await().atMost(20, SECONDS)
-                .until(() -> state.checks().get("a").output().startsWith("TTL expired"));
+        awaitWakeUp().until(() -> state.checks().get("a").output().startsWith("TTL expired"));
         clock.advance(Duration.ofSeconds(55));
         assertThat(state.services()).containsKey("web");
 
         clock.advance(Duration.ofSeconds(40));
-        await().atMost(20, SECONDS).until(() -> servers.services("n1").isEmpty());
+        awaitWakeUp().until(() -> servers.services("n1").isEmpty());
     }
 
     // The following tests cover agent restarts.
@@ -509,7 +506,7 @@ class LocalStateTest {
 
         assertThat(state.services()).isEqualTo(services);
         // The time of the last status change is restored from the catalog.
-        await().atMost(20, SECONDS).until(() -> state.checks().equals(checks));
+        awaitWakeUp().until(() -> state.checks().equals(checks));
         clock.advance(Duration.ofSeconds(20));
         assertThat(status("a")).isEqualTo("passing");
     }
@@ -544,7 +541,7 @@ class LocalStateTest {
         awaitNodeRegistration();
         add(service("web", "web", Checks.ttl("a", TTL)));
         state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
-        await().atMost(20, SECONDS).until(() -> servers.status("n1", "a").equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", "a").equals("passing"));
         long before = servers.callCount();
 
         open(NO_DEFINITIONS);
@@ -601,8 +598,9 @@ class LocalStateTest {
 
         open(NO_DEFINITIONS);
 
-        await().until(() ->
-                status("beat").equals("critical") && status("alias").equals("critical"));
+        awaitWakeUp()
+                .until(() ->
+                        status("beat").equals("critical") && status("alias").equals("critical"));
         assertThat(servers.checks("n1").get("beat").output()).isEqualTo("out of memory");
     }
 
@@ -633,7 +631,7 @@ class LocalStateTest {
 
         local = LocalFixture.open(dir, emptied, clock, NO_DEFINITIONS);
 
-        await().until(() -> emptied.checks("n1").containsKey("beat"));
+        awaitWakeUp().until(() -> emptied.checks("n1").containsKey("beat"));
         assertThat(emptied.registrations().stream().flatMap(each -> each.checks().stream()))
                 .extracting(HealthCheck::status)
                 .containsOnly("critical");
@@ -650,7 +648,7 @@ class LocalStateTest {
         open(NO_DEFINITIONS);
         servers.up();
 
-        await().until(() -> servers.status("n1", "beat").equals("passing"));
+        awaitWakeUp().until(() -> servers.status("n1", "beat").equals("passing"));
     }
 
     @Test
@@ -717,9 +715,9 @@ class LocalStateTest {
         state.reload(
                 files(service("web", "web", script, Checks.ttl("t", TTL)), service("old", "old")));
         clock.advance(Duration.ofSeconds(1));
-        await().atMost(20, SECONDS).until(() -> status("s").equals("passing"));
+        awaitWakeUp().until(() -> status("s").equals("passing"));
         state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         servers.status("n1", "t").equals("passing")
                                 && servers.status("n1", "s").equals("passing")
@@ -729,7 +727,7 @@ class LocalStateTest {
         state.reload(
                 files(service("web", "web", script, Checks.ttl("t", TTL)), service("new", "new")));
         clock.advance(Duration.ofSeconds(10));
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         servers.services("n1").containsKey("new")
                                 && !servers.services("n1").containsKey("old"));
@@ -738,7 +736,7 @@ class LocalStateTest {
         assertThat(Files.readAllLines(runs)).hasSize(1);
         assertThat(servers.callCount()).isEqualTo(before + 2);
         clock.advance(Duration.ofSeconds(25));
-        await().atMost(20, SECONDS).until(() -> status("t").equals("critical"));
+        awaitWakeUp().until(() -> status("t").equals("critical"));
     }
 
     @Test
@@ -759,7 +757,7 @@ class LocalStateTest {
         assertThat(status("t")).isEqualTo("passing");
         assertThat(state.checks()).containsOnlyKeys("t");
         assertThat(state.checks().get("t").serviceTags()).containsExactly("x");
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         servers.services("n1").get("web").port() == 81
                                 && servers.checks("n1").size() == 1);
@@ -816,7 +814,7 @@ class LocalStateTest {
         assertThat(state.services()).containsKey("web");
 
         servers.up();
-        await().atMost(20, SECONDS).until(() -> servers.services("n1").containsKey("web"));
+        awaitWakeUp().until(() -> servers.services("n1").containsKey("web"));
     }
 
     @Test
@@ -825,11 +823,11 @@ class LocalStateTest {
         state.reload(
                 files(Checks.script("s", Duration.ofHours(1), "echo $$ >" + pid + "; sleep 600")));
         clock.advance(Duration.ofSeconds(1));
-        await().atMost(20, SECONDS).until(() -> Files.exists(pid) && Files.size(pid) > 1);
+        awaitWakeUp().until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
         open(NO_DEFINITIONS);
 
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).isEmpty());
     }
@@ -851,7 +849,7 @@ class LocalStateTest {
             Thread registering =
                     Thread.ofVirtual()
                             .start(() -> early.addService(ALLOW_ALL, service("new", "new"), false));
-            await().atMost(20, SECONDS).until(() -> registering.getState() == Thread.State.WAITING);
+            awaitWakeUp().until(() -> registering.getState() == Thread.State.WAITING);
             early.load(NO_DEFINITIONS);
             registering.join();
 

@@ -1,12 +1,11 @@
 package registry.agent.local;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
@@ -105,7 +104,7 @@ class RealServerTest {
 
     @Test
     void fullSyncDoesNotResendUnchangedEntries() throws Exception {
-        await().atMost(20, SECONDS).until(() -> status("t").equals("passing"));
+        awaitWakeUp().until(() -> status("t").equals("passing"));
         var service =
                 Json.read(
                         """
@@ -124,7 +123,7 @@ class RealServerTest {
                                         .put("Timeout", "15.5s")
                                         .put("Notes", "some"));
         state.addService(ALLOW_ALL, service.with("", List.of(check), service.weights()), false);
-        await().atMost(20, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         new String(query(HealthEndpoint.NODE).body(), UTF_8)
                                 .contains("connection refused"));
@@ -136,7 +135,7 @@ class RealServerTest {
         for (int times = 1; times <= 2; times++) {
             server.write(
                     CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", "n1", "", "t"));
-            await().atMost(20, SECONDS).until(() -> status("t").equals("passing"));
+            awaitWakeUp().until(() -> status("t").equals("passing"));
             assertThat(calls).hasValue(before + times);
         }
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -98,7 +99,7 @@ class MetricsTest {
 
     private static String received(DatagramSocket socket) throws IOException {
         var packet = new DatagramPacket(new byte[65_535], 65_535);
-        socket.setSoTimeout(20_000);
+        socket.setSoTimeout(WAIT_MILLIS);
         socket.receive(packet);
         return new String(packet.getData(), 0, packet.getLength(), UTF_8);
     }

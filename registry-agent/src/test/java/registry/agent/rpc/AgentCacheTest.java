@@ -3,7 +3,7 @@ package registry.agent.rpc;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.net.InetAddress;
 import java.time.Duration;
@@ -53,14 +53,14 @@ class AgentCacheTest {
 
         site.setUnreachable(true);
         site.set("[c]");
-        await().until(() -> !read(WEB).queryMeta().leader());
+        awaitWakeUp().until(() -> !read(WEB).queryMeta().leader());
         assertThat(read(WEB).queryMeta().filtered()).isTrue();
         assertThat(text()).isEqualTo("[b]");
-        await().until(() -> read(WEB).lastContactMillis() > 0);
+        awaitWakeUp().until(() -> read(WEB).lastContactMillis() > 0);
         assertThatThrownBy(() -> read(WEB.withToken("other"))).hasMessage("away");
 
         site.setUnreachable(false);
-        await().until(() -> text().equals("[c]"));
+        awaitWakeUp().until(() -> text().equals("[c]"));
         assertThat(read(WEB).queryMeta().leader()).isTrue();
     }
 
@@ -72,7 +72,7 @@ class AgentCacheTest {
                 site,
                 WEB,
                 first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
-        await().until(() -> read(WEB).lastContactMillis() > 60_000);
+        awaitWakeUp().until(() -> read(WEB).lastContactMillis() > 60_000);
 
         cache.put(client, site, WEB, site.call(WEB));
 
@@ -103,7 +103,7 @@ class AgentCacheTest {
             assertThat(cache.find(first)).isNotNull();
         }
         assertThat(cache.find(WEB)).isNotNull();
-        await().until(() -> cache.find(second) == null);
+        awaitWakeUp().until(() -> cache.find(second) == null);
     }
 
     @Test
@@ -112,14 +112,14 @@ class AgentCacheTest {
         Instant expiration = Instant.now().plusSeconds(2);
         site.grant = "{\"ExpirationTime\": \"%s\"}".formatted(expiration);
         read(withShortLivedToken);
-        await().until(() -> site.pendingCount() == 1);
+        awaitWakeUp().until(() -> site.pendingCount() == 1);
         site.setUnreachable(true);
         ApiResponse cached = cache.find(withShortLivedToken);
         // On a slow host, the token can expire before this lookup.
         if (Instant.now().isBefore(expiration)) {
             assertThat(cached).isNotNull();
         }
-        await().until(() -> cache.find(withShortLivedToken) == null);
+        awaitWakeUp().until(() -> cache.find(withShortLivedToken) == null);
         assertThatThrownBy(() -> read(withShortLivedToken)).hasMessage("away");
     }
 
@@ -130,10 +130,10 @@ class AgentCacheTest {
         ApiResponse response = site.call(withExpiredToken);
         site.setUnreachable(true);
         cache.put(client, site, withExpiredToken, response);
-        await().until(() -> !read(withExpiredToken).queryMeta().leader());
+        awaitWakeUp().until(() -> !read(withExpiredToken).queryMeta().leader());
 
         site.setUnreachable(false);
 
-        await().until(() -> cache.find(withExpiredToken) == null);
+        awaitWakeUp().until(() -> cache.find(withExpiredToken) == null);
     }
 }

@@ -52,7 +52,7 @@ class ClusterBindingTest {
         try (ClusterBinding binding = bind(notDirectory.resolve(ClusterBinding.FILE))) {
             startServer();
 
-            await().atMost(TIMEOUT).until(() -> binding.clusterId().equals(CLUSTER_ID));
+            await().until(() -> binding.clusterId().equals(CLUSTER_ID));
         }
     }
 

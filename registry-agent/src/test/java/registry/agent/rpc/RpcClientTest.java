@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.io.OutputStream;
@@ -173,7 +175,7 @@ class RpcClientTest {
     }
 
     private static String respondingServer(Future<ApiResponse> response) throws Exception {
-        return new String(response.get(10, TimeUnit.SECONDS).body(), UTF_8);
+        return new String(response.get(WAKEUP_SECONDS, TimeUnit.SECONDS).body(), UTF_8);
     }
 
     /**
@@ -182,11 +184,10 @@ class RpcClientTest {
      * and sends another if a status probe times out on a slow host.
      */
     private static void completeQuery(FakeServer server, Future<ApiResponse> response) {
-        await().atMost(Duration.ofSeconds(30))
-                .until(() -> {
-                    server.held.completeAll(server.reply(6));
-                    return response.isDone();
-                });
+        await().until(() -> {
+            server.held.completeAll(server.reply(6));
+            return response.isDone();
+        });
     }
 
     @Test
@@ -236,7 +237,7 @@ class RpcClientTest {
         s2.leader = s2.address;
         long killed = System.nanoTime();
         s1.close();
-        await().pollInterval(Duration.ofMillis(5)).until(() -> s2.held.size() == 1);
+        awaitWakeUp().pollInterval(Duration.ofMillis(5)).until(() -> s2.held.size() == 1);
         assertThat(Duration.ofNanos(System.nanoTime() - killed)).isLessThan(Duration.ofSeconds(5));
         completeQuery(s2, response);
         assertThat(respondingServer(response)).isEqualTo("s2");
@@ -255,7 +256,7 @@ class RpcClientTest {
 
         s1.freshness = Freshness.LAGGING;
 
-        await().atMost(Duration.ofSeconds(30)).until(() -> s2.held.size() == 1);
+        awaitWakeUp().until(() -> s2.held.size() == 1);
         completeQuery(s2, blocked);
         assertThat(respondingServer(blocked)).isEqualTo("s2");
         // If a status probe of s2 times out, the client uses s1 until the next probe succeeds.
@@ -324,7 +325,7 @@ class RpcClientTest {
         Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
         response.cancel(true);
-        await().until(() -> s1.held.interruptedCount() == 1);
+        awaitWakeUp().until(() -> s1.held.interruptedCount() == 1);
     }
 
     @Test
@@ -420,9 +421,8 @@ class RpcClientTest {
         RpcClient client = client();
         await().until(() -> Collections.frequency(arrived, RpcCodec.STATUS) >= 2);
         HeldReads.startRead(client, query(5));
-        await().atMost(Duration.ofSeconds(20)).until(() -> arrived.contains(RpcCodec.REQUEST));
-        await().atMost(Duration.ofSeconds(20))
-                .until(() -> Collections.frequency(arrived, RpcCodec.STATUS) >= 8);
+        await().until(() -> arrived.contains(RpcCodec.REQUEST));
+        await().until(() -> Collections.frequency(arrived, RpcCodec.STATUS) >= 8);
         assertThat(Collections.frequency(arrived, RpcCodec.REQUEST))
                 .as("query is sent at most once per server")
                 .isLessThanOrEqualTo(2);

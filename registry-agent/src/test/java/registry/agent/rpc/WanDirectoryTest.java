@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -49,8 +50,6 @@ import registry.server.rpc.LeaderForwarder;
 /** Tests federation between servers of several datacenters over real connections. */
 @Execution(ExecutionMode.CONCURRENT)
 class WanDirectoryTest {
-    /** Allows for the probe backoff, which reaches eight seconds on a busy host. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final ServerRequest READ = ServerRequest.of(KvEndpoint.GET, "a");
 
@@ -251,7 +250,7 @@ class WanDirectoryTest {
         }
         Site configured = voters.getFirst();
         WanDirectory datacenters = directoryOf(configured);
-        await().atMost(TIMEOUT).until(() -> aliveCount(datacenters) == 3);
+        await().until(() -> aliveCount(datacenters) == 3);
         assertThat(datacenters.warning()).isEmpty();
 
         var random = new Random(Long.getLong("registry.seed", 1));
@@ -259,23 +258,16 @@ class WanDirectoryTest {
             Site replaced = voters.remove(i < 3 ? 0 : random.nextInt(3));
             Site added = addVoter(voters);
             replaced.close();
-            await().atMost(TIMEOUT)
-                    .until(() ->
-                            ((RemoteDatacenterClient) datacenters.in("dc2"))
-                                    .isResponsive(added.leader()));
+            await().until(() ->
+                    ((RemoteDatacenterClient) datacenters.in("dc2")).isResponsive(added.leader()));
         }
         assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
-        await().atMost(TIMEOUT)
-                .until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
-        await().atMost(TIMEOUT)
-                .until(() ->
-                        datacenters
-                                .warning()
-                                .orElse("")
-                                .contains("from " + configured.leader() + ";"));
+        await().until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
+        await().until(() ->
+                datacenters.warning().orElse("").contains("from " + configured.leader() + ";"));
 
         new Site("dc2", configured.at.getPort(), Datacenters.NONE);
-        await().atMost(TIMEOUT).until(() -> datacenters.warning().isEmpty());
+        await().until(() -> datacenters.warning().isEmpty());
     }
 
     private Site addVoter(List<Site> voters) throws IOException {
@@ -307,7 +299,7 @@ class WanDirectoryTest {
                         withoutKey.leader(),
                         otherDatacenter.leader());
         WanDirectory datacenters = directoryOf(remote);
-        await().atMost(TIMEOUT).until(() -> aliveCount(datacenters) > 0);
+        await().until(() -> aliveCount(datacenters) > 0);
         var client = (RemoteDatacenterClient) datacenters.in("dc2");
         client.refreshServers();
         assertThat(client.servers()).hasSize(isEncrypted ? 3 : 1);
@@ -326,7 +318,7 @@ class WanDirectoryTest {
         Future<ApiResponse> pending = HeldReads.startRead(client.in("dc2"), blocked);
         await().until(() -> remote.held.size() == 1);
         pending.cancel(true);
-        await().until(() -> remote.held.interruptedCount() == 1);
+        awaitWakeUp().until(() -> remote.held.interruptedCount() == 1);
     }
 
     @Test

@@ -3,6 +3,8 @@ package registry.agent.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
@@ -42,7 +44,7 @@ class WatchLoopTest {
     void stop() throws InterruptedException {
         if (thread != null) {
             thread.interrupt();
-            assertThat(thread.join(Duration.ofSeconds(5))).isTrue();
+            assertThat(thread.join(WAIT_TIMEOUT)).isTrue();
         }
         agent.close();
     }
@@ -80,7 +82,7 @@ class WatchLoopTest {
     }
 
     private String next() throws InterruptedException {
-        return handled.poll(10, TimeUnit.SECONDS);
+        return handled.poll(WAIT_SECONDS, TimeUnit.SECONDS);
     }
 
     @ParameterizedTest

@@ -3,6 +3,7 @@ package registry.agent.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -146,7 +147,7 @@ class WatchRunnerTest {
     @Test
     void repeatsHttpDeliveryAfterRestartWhenShutdownInterruptedIt() throws IOException {
         try (var hook = new ServerSocket(0, 9, InetAddress.getLoopbackAddress())) {
-            hook.setSoTimeout(20_000);
+            hook.setSoTimeout(WAIT_MILLIS);
             WatchDefinition definition =
                     watch(
                             """

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
-import java.time.Duration;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -145,7 +144,7 @@ class AclCommandsTest {
                 "{\"Problems\": [{\"Title\": \"No leader\", \"Detail\": \"found 2 of 3\"}]}");
         var result = new CommandLine.Result[1];
         Thread command = Thread.ofVirtual().start(() -> result[0] = line.run("acl", "bootstrap"));
-        await().atMost(Duration.ofMinutes(1)).until(() -> line.requests().size() >= 4);
+        await().until(() -> line.requests().size() >= 4);
         line.on("PUT /v1/acl/bootstrap", 200, TOKEN);
         command.join();
 

@@ -1,6 +1,5 @@
 package registry.common.limit;
 
-import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.common.limit.FairScheduler.BATCH_SIZE;
@@ -62,14 +61,13 @@ class FairSchedulerTest {
     void startsEveryQueuedTaskBatchByBatch() {
         submit("flooder", 10 * BATCH_SIZE);
         var completed = new AtomicInteger();
-        await().atMost(1, MINUTES)
-                .until(() -> {
-                    List<Runnable> batch = List.copyOf(started);
-                    assertThat(batch).hasSizeLessThanOrEqualTo(BATCH_SIZE);
-                    started.removeAll(batch);
-                    complete(batch);
-                    return completed.addAndGet(batch.size()) == 10 * BATCH_SIZE;
-                });
+        await().until(() -> {
+            List<Runnable> batch = List.copyOf(started);
+            assertThat(batch).hasSizeLessThanOrEqualTo(BATCH_SIZE);
+            started.removeAll(batch);
+            complete(batch);
+            return completed.addAndGet(batch.size()) == 10 * BATCH_SIZE;
+        });
     }
 
     @Test
@@ -79,7 +77,7 @@ class FairSchedulerTest {
         await().during(Duration.ofMillis(50)).until(() -> started.size() == first.size());
         started.clear();
         complete(first);
-        await().atMost(1, MINUTES).until(() -> !started.isEmpty());
+        await().until(() -> !started.isEmpty());
         await().during(Duration.ofMillis(50)).until(() -> started.size() <= BATCH_SIZE / 4);
     }
 
@@ -89,13 +87,12 @@ class FairSchedulerTest {
         // Submit one task at a time until a task is queued instead of started. Each of these tasks
         // completes immediately, so the client never reaches BATCH_SIZE runnable threads. Only the
         // periodic check can therefore pause it.
-        await().atMost(1, MINUTES)
-                .until(() -> {
-                    started.clear();
-                    submit("flooder", 1);
-                    complete(started);
-                    return started.isEmpty();
-                });
+        await().until(() -> {
+            started.clear();
+            submit("flooder", 1);
+            complete(started);
+            return started.isEmpty();
+        });
     }
 
     @Test
@@ -111,7 +108,7 @@ class FairSchedulerTest {
                         release.join();
                     });
         }
-        await().atMost(1, MINUTES).until(() -> waiting.get() == 10 * BATCH_SIZE);
+        await().until(() -> waiting.get() == 10 * BATCH_SIZE);
         release.complete(true);
     }
 
@@ -121,13 +118,12 @@ class FairSchedulerTest {
         var woken = new CompletableFuture<Boolean>();
         scheduler.resume("flooder", Thread.currentThread(), () -> woken.complete(true));
         assertThat(woken).isNotDone();
-        await().atMost(1, MINUTES)
-                .until(() -> {
-                    List<Runnable> batch = List.copyOf(started);
-                    started.removeAll(batch);
-                    complete(batch);
-                    return woken.isDone();
-                });
+        await().until(() -> {
+            List<Runnable> batch = List.copyOf(started);
+            started.removeAll(batch);
+            complete(batch);
+            return woken.isDone();
+        });
     }
 
     @Test
@@ -136,7 +132,7 @@ class FairSchedulerTest {
         for (int i = 0; i < 3 * BATCH_SIZE; i++) {
             shortTimeoutScheduler.execute("client", started::add, () -> {});
         }
-        await().atMost(1, MINUTES).until(() -> started.size() == 3 * BATCH_SIZE);
+        await().until(() -> started.size() == 3 * BATCH_SIZE);
     }
 
     @Test
@@ -149,6 +145,6 @@ class FairSchedulerTest {
             scheduler.execute("client", shutDown, () -> {});
         }
         submit("client", 1);
-        await().atMost(1, MINUTES).until(() -> started.size() == 1);
+        await().until(() -> started.size() == 1);
     }
 }

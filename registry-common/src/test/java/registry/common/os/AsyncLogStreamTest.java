@@ -1,7 +1,6 @@
 package registry.common.os;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -58,7 +57,7 @@ class AsyncLogStreamTest {
         assertThat(dropped).hasValue(0);
 
         sink.permits.release(1_000_000);
-        await().atMost(20, SECONDS).until(() -> sink.written.get() == 1002);
+        await().until(() -> sink.written.get() == 1002);
         assertThat(dropped).hasValue(1999);
     }
 
@@ -68,12 +67,12 @@ class AsyncLogStreamTest {
         output.write(LINE);
         output.write(LINE);
         sink.permits.release(2);
-        await().atMost(20, SECONDS).until(() -> sink.permits.availablePermits() == 0);
+        await().until(() -> sink.permits.availablePermits() == 0);
 
         sink.diskFull = false;
         sink.permits.release(2);
         output.write(LINE);
-        await().atMost(20, SECONDS).until(() -> sink.written.get() == 2);
+        await().until(() -> sink.written.get() == 2);
         assertThat(dropped).hasValue(2);
     }
 }

@@ -1,6 +1,5 @@
 package registry.common.systemd;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -33,11 +32,10 @@ class SystemdNotifierTest {
             assertThat(notifier.watchdog()).isEqualTo(Duration.ofMillis(30));
             notifier.alive();
             assertThat(systemd.receive()).isEqualTo("READY=1");
-            await().atMost(30, SECONDS)
-                    .untilAsserted(() -> {
-                        notifier.alive();
-                        assertThat(systemd.receive()).isEqualTo("WATCHDOG=1");
-                    });
+            await().untilAsserted(() -> {
+                notifier.alive();
+                assertThat(systemd.receive()).isEqualTo("WATCHDOG=1");
+            });
             notifier.status("waiting\nfor a server");
             notifier.status("waiting\nfor a server");
             assertThat(systemd.receive()).isEqualTo("STATUS=waiting for a server");

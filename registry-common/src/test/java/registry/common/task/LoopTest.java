@@ -3,6 +3,8 @@ package registry.common.task;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
@@ -157,10 +159,10 @@ final class LoopTest {
                             return Duration.ZERO;
                         });
         loop.start();
-        Thread thread = blocked.get(30, SECONDS);
+        Thread thread = blocked.get(WAIT_SECONDS, SECONDS);
         loop.close();
 
-        assertThat(thread.join(Duration.ofSeconds(30))).isTrue();
+        assertThat(thread.join(WAIT_TIMEOUT)).isTrue();
         assertThat(log.list).isEmpty();
     }
 
@@ -206,7 +208,7 @@ final class LoopTest {
                     }
                 });
             }
-            await().atMost(30, SECONDS).until(() -> observed.get() == callers * calls);
+            await().until(() -> observed.get() == callers * calls);
         }
         assertThat(log.list).isEmpty();
     }

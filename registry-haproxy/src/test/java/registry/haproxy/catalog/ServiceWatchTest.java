@@ -1,6 +1,5 @@
 package registry.haproxy.catalog;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -107,8 +106,7 @@ class ServiceWatchTest {
     }
 
     private void awaitIndexes(String... indexes) {
-        await().atMost(10, SECONDS)
-                .untilAsserted(() -> assertThat(indexes()).containsExactly(indexes));
+        await().untilAsserted(() -> assertThat(indexes()).containsExactly(indexes));
     }
 
     @Test
@@ -167,7 +165,6 @@ class ServiceWatchTest {
         URI frozen = agent("5");
         startWatch(Duration.ofSeconds(1), frozen, agent("9"));
         // More queries may follow, because the last one also times out.
-        await().atMost(10, SECONDS)
-                .untilAsserted(() -> assertThat(indexes()).startsWith("0", "5", "0", "9"));
+        await().untilAsserted(() -> assertThat(indexes()).startsWith("0", "5", "0", "9"));
     }
 }

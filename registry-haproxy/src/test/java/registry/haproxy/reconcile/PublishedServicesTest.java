@@ -2,6 +2,7 @@ package registry.haproxy.reconcile;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import com.sun.net.httpserver.HttpServer;
 import java.net.InetAddress;
@@ -160,7 +161,7 @@ class PublishedServicesTest {
         agents = List.of(new RegistryClient(URI.create("http://127.0.0.1:" + port), null));
         Thread watchThread = Thread.startVirtualThread(published);
         try {
-            assertThat(requests.await(10, TimeUnit.SECONDS)).isTrue();
+            assertThat(requests.await(WAIT_SECONDS, TimeUnit.SECONDS)).isTrue();
         } finally {
             watchThread.interrupt();
             registry.stop(0);

@@ -363,7 +363,7 @@ class StatusBoardTest {
                             () -> report(config, 1, List.of()),
                             Clock.SYSTEM);
             publisher.start();
-            await().atMost(20, SECONDS).until(() -> store.values.containsKey(key));
+            await().until(() -> store.values.containsKey(key));
             assertThat(store.values.get(key)).contains("\"node\":\"lb1\"", "\"state\":\"missing\"");
             publisher.close();
             publisher.withdraw(ReportPublisher.Ending.FAILED);

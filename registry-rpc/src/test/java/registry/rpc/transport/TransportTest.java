@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -79,15 +80,19 @@ class TransportTest {
         for (int size : new int[] {0, 1, 200, 70_000, MAX_FRAME - 10}) {
             byte[] body = new byte[size];
             new Random(size).nextBytes(body);
-            assertThat(peerConnection.call((byte) 1, body, 5000, 0).get(5, SECONDS))
+            assertThat(peerConnection.call((byte) 1, body, 5000, 0).get(WAIT_SECONDS, SECONDS))
                     .isEqualTo(body);
         }
-        assertThatThrownBy(
-                        () -> peerConnection.call((byte) 2, new byte[1], 5000, 0).get(5, SECONDS))
+        assertThatThrownBy(() ->
+                        peerConnection
+                                .call((byte) 2, new byte[1], 5000, 0)
+                                .get(WAIT_SECONDS, SECONDS))
                 .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class)
                 .hasMessageContaining("no");
         assertThatThrownBy(() ->
-                        peerConnection.call((byte) 1, new byte[MAX_FRAME], 5000, 0).get(5, SECONDS))
+                        peerConnection
+                                .call((byte) 1, new byte[MAX_FRAME], 5000, 0)
+                                .get(WAIT_SECONDS, SECONDS))
                 .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class);
         assertThat(peerConnection.isOpen()).isTrue();
     }
@@ -101,7 +106,7 @@ class TransportTest {
         // third.
         connection.call((byte) 3, new byte[900_000], 60_000, 0);
         connection.call((byte) 3, new byte[900_000], 60_000, 0);
-        await().atMost(20, SECONDS).until(() -> held.size() == 2);
+        await().until(() -> held.size() == 2);
 
         assertThat(rejectionOf(connection, 3, 900_000).isOverloaded()).isTrue();
     }
@@ -133,7 +138,7 @@ class TransportTest {
                                 callers));
             }
             for (CompletableFuture<Void> each : done) {
-                each.get(20, SECONDS);
+                each.get(WAIT_SECONDS, SECONDS);
             }
         }
     }
@@ -141,7 +146,10 @@ class TransportTest {
     @Test
     void callTimesOutWithoutResponse() {
         PeerConnection peerConnection = awaitConnection(dial("server"));
-        assertThatThrownBy(() -> peerConnection.call((byte) 3, new byte[1], 100, 0).get(5, SECONDS))
+        assertThatThrownBy(() ->
+                        peerConnection
+                                .call((byte) 3, new byte[1], 100, 0)
+                                .get(WAIT_SECONDS, SECONDS))
                 .isInstanceOf(ExecutionException.class)
                 .hasCauseInstanceOf(TimeoutException.class);
     }
@@ -158,7 +166,7 @@ class TransportTest {
         for (int i = 0; i < 20; i++) {
             long startNanos = System.nanoTime();
             CompletableFuture<byte[]> call = peerConnection.call((byte) 3, new byte[1], 50, 0);
-            assertThatThrownBy(() -> call.get(5, SECONDS))
+            assertThatThrownBy(() -> call.get(WAIT_SECONDS, SECONDS))
                     .hasCauseInstanceOf(TimeoutException.class);
             durations.add(Duration.ofNanos(System.nanoTime() - startNanos));
         }
@@ -180,10 +188,9 @@ class TransportTest {
         for (int i = 0; i < 1000; i++) {
             calls.add(peerConnection.call((byte) 3, new byte[10], 60_000, 0));
         }
-        await().atMost(5, SECONDS).until(() -> held.size() == 1000);
+        await().until(() -> held.size() == 1000);
         server.close();
-        await().atMost(5, SECONDS)
-                .until(() -> calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
+        await().until(() -> calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
     }
 
     /**
@@ -201,12 +208,13 @@ class TransportTest {
         PeerDialer peer = dial("server");
         PeerConnection first = awaitConnection(peer);
         server.close();
-        await().atMost(5, SECONDS).until(() -> peer.connection() == null);
+        await().until(() -> peer.connection() == null);
         server = newTransport("c1", protocol("server", this::respond));
         server.listen(address);
         PeerConnection second = awaitConnection(peer);
         assertThat(second).isNotSameAs(first);
-        assertThat(second.call((byte) 1, new byte[1], 5000, 0).get(5, SECONDS)).hasSize(1);
+        assertThat(second.call((byte) 1, new byte[1], 5000, 0).get(WAIT_SECONDS, SECONDS))
+                .hasSize(1);
     }
 
     @Test
@@ -260,7 +268,7 @@ class TransportTest {
         PeerDialer after = newTransport("c1", client).dial("one", client, () -> at, 60_000);
         opened.add(after);
         awaitConnection(after);
-        await().atMost(5, SECONDS).until(() -> !old.isOpen());
+        await().until(() -> !old.isOpen());
         awaitWithoutDelay().untilAsserted(() -> assertThat(ended.get()).isGreaterThanOrEqualTo(1));
         before.close();
     }
@@ -291,7 +299,7 @@ class TransportTest {
             long rejected =
                     calls.stream().filter(CompletableFuture::isCompletedExceptionally).count();
             assertThat(rejected).isGreaterThan(300);
-            await().atMost(30, SECONDS).until(() -> !peerConnection.isOpen());
+            await().until(() -> !peerConnection.isOpen());
             awaitWithoutDelay()
                     .until(() ->
                             calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
@@ -321,8 +329,8 @@ class TransportTest {
             socket.setSoTimeout(5000);
             assertThat(isClosedByPeer(socket)).isTrue();
         }
-        assertThat(good.call((byte) 1, new byte[3], 5000, 0).get(5, SECONDS)).hasSize(3);
-        await().atMost(5, SECONDS).until(() -> server.connections().count() == 1);
+        assertThat(good.call((byte) 1, new byte[3], 5000, 0).get(WAIT_SECONDS, SECONDS)).hasSize(3);
+        await().until(() -> server.connections().count() == 1);
     }
 
     /** A handler whose request size limit is slightly below the maximum frame size. */
@@ -352,9 +360,11 @@ class TransportTest {
         listenWithSizeLimit();
         PeerConnection connection = awaitConnection(dial("server"));
         var tooLong = connection.call((byte) 1, new byte[MAX_REQUEST + 1], 5000, 0);
-        assertThatThrownBy(() -> tooLong.get(5, SECONDS)).hasMessageContaining("too large");
+        assertThatThrownBy(() -> tooLong.get(WAIT_SECONDS, SECONDS))
+                .hasMessageContaining("too large");
         byte[] longest = new byte[MAX_REQUEST];
-        assertThat(connection.call((byte) 1, longest, 5000, 0).get(5, SECONDS)).isEqualTo(longest);
+        assertThat(connection.call((byte) 1, longest, 5000, 0).get(WAIT_SECONDS, SECONDS))
+                .isEqualTo(longest);
         assertThat(connection.isOpen()).isTrue();
     }
 
@@ -387,7 +397,8 @@ class TransportTest {
             }
             PeerConnection good = awaitConnection(dial("server"));
             byte[] large = new byte[MAX_REQUEST];
-            assertThat(good.call((byte) 1, large, 9000, 0).get(9, SECONDS)).isEqualTo(large);
+            assertThat(good.call((byte) 1, large, 9000, 0).get(WAIT_SECONDS, SECONDS))
+                    .isEqualTo(large);
             await().until(() -> server.connections().count() <= attackers.size());
         } finally {
             for (Socket stranger : attackers) {
@@ -503,7 +514,8 @@ class TransportTest {
         long now = System.nanoTime();
         server.connections().tick(now, now + SECONDS.toNanos(60));
         assertThat(server.connections().count()).isOne();
-        assertThat(peerConnection.call((byte) 1, new byte[3], 5000, 0).get(5, SECONDS)).hasSize(3);
+        assertThat(peerConnection.call((byte) 1, new byte[3], 5000, 0).get(WAIT_SECONDS, SECONDS))
+                .hasSize(3);
     }
 
     @Test
@@ -514,7 +526,7 @@ class TransportTest {
                         == 1); // The server may not have registered the connection yet.
         long now = System.nanoTime();
         server.connections().tick(now + SECONDS.toNanos(60), now + SECONDS.toNanos(60) + 1);
-        await().atMost(5, SECONDS).until(() -> !peerConnection.isOpen());
+        await().until(() -> !peerConnection.isOpen());
     }
 
     /**
@@ -624,8 +636,7 @@ class TransportTest {
     }
 
     private static PeerConnection awaitConnection(PeerDialer peer) {
-        return await().atMost(5, SECONDS)
-                .until(peer::connection, peerConnection -> peerConnection != null);
+        return await().until(peer::connection, peerConnection -> peerConnection != null);
     }
 
     /**
@@ -659,12 +670,11 @@ class TransportTest {
                 assertThat(isAccepted(elsewhere)).isFalse();
             }
         }
-        await().atMost(5, SECONDS)
-                .until(() -> {
-                    try (Socket moved = sendHandshake("127.0.0.2")) {
-                        return isAccepted(moved);
-                    }
-                });
+        await().until(() -> {
+            try (Socket moved = sendHandshake("127.0.0.2")) {
+                return isAccepted(moved);
+            }
+        });
     }
 
     private Socket sendHandshake(String from) throws IOException {

@@ -120,7 +120,7 @@ class TransportTlsTest {
     }
 
     private static void assertConnects(PeerDialer peer) throws Exception {
-        await().atMost(Duration.ofSeconds(10)).until(() -> peer.connection() != null);
+        await().until(() -> peer.connection() != null);
         PeerConnection peerConnection = peer.connection();
         for (int size : new int[] {0, 200, 100_000, 1_000_000}) {
             byte[] body = new byte[size];
@@ -144,10 +144,9 @@ class TransportTlsTest {
      * reason} as the cause.
      */
     private void assertRejectedWithReason(PeerDialer peer, InetSocketAddress at, String reason) {
-        await().atMost(Duration.ofSeconds(20))
-                .untilAsserted(() ->
-                        assertThat(clientTransport.connections().rejectionReason(at.getAddress()))
-                                .contains(reason));
+        await().untilAsserted(() ->
+                assertThat(clientTransport.connections().rejectionReason(at.getAddress()))
+                        .contains(reason));
         assertThat(peer.connection()).isNull();
         assertThat(requestCount).hasValue(0);
     }

@@ -175,7 +175,9 @@ final class AclReplicatorTest {
         JsonNode created = createToken(secondary, ROOT, "app", false);
         assertThat(mayRead(created.path("SecretID").asText())).isTrue();
         deleteToken(primary, created);
-        await().until(() -> !mayRead(created.path("SecretID").asText()));
+        // The deletion must wake the replicator's blocking query, which expires after 15 seconds.
+        await().atMost(Duration.ofSeconds(10))
+                .until(() -> !mayRead(created.path("SecretID").asText()));
         assertThatThrownBy(() -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of()))
                 .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
     }

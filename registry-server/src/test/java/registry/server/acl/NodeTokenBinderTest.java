@@ -2,7 +2,7 @@ package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.nio.file.Path;
 import java.time.Duration;
@@ -71,8 +71,10 @@ class NodeTokenBinderTest {
     }
 
     private void awaitBound(String node, String secret) {
-        await().until(() ->
-                StateTokenResolver.digest(secret).equals(AclTables.boundTo(test.state(), node)));
+        awaitWakeUp()
+                .until(() ->
+                        StateTokenResolver.digest(secret)
+                                .equals(AclTables.boundTo(test.state(), node)));
     }
 
     private boolean writes(String secret, String node) {
@@ -176,10 +178,11 @@ class NodeTokenBinderTest {
                 MembershipView.State.ALIVE,
                 WEB,
                 Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("first")));
-        await().until(() -> {
-            test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
-            return serfHealth("web").equals(HealthCheck.CRITICAL);
-        });
+        awaitWakeUp()
+                .until(() -> {
+                    test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
+                    return serfHealth("web").equals(HealthCheck.CRITICAL);
+                });
         assertThat(CatalogTable.node(test.state(), "web").address()).isEqualTo("10.0.0.1");
 
         TokenContext.as(
@@ -188,7 +191,7 @@ class NodeTokenBinderTest {
                         test.register(
                                 "{\"Node\": \"web\", \"ID\": \"%s\", \"Address\": \"10.6.6.6\"}"
                                         .formatted(WEB)));
-        await().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
+        awaitWakeUp().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
     }
 
     @Test
@@ -238,7 +241,8 @@ class NodeTokenBinderTest {
         test.nanos.addAndGet(time.toNanos());
         String address = "10.1.0." + ++rounds % 200;
         test.members.put("zz-clock", address, 0, MembershipView.State.ALIVE);
-        await().pollInterval(Duration.ofMillis(1))
+        awaitWakeUp()
+                .pollInterval(Duration.ofMillis(1))
                 .ignoreExceptions()
                 .until(() -> CatalogTable.node(test.state(), "zz-clock").address().equals(address));
     }
@@ -246,7 +250,7 @@ class NodeTokenBinderTest {
     @Test
     void protectedNodeThatSeemsToLeaveIsCriticalUntilReconnectTimeout() {
         member("web", WEB, MembershipView.State.LEFT, Map.of());
-        await().until(() -> serfHealth("web").equals(HealthCheck.CRITICAL));
+        awaitWakeUp().until(() -> serfHealth("web").equals(HealthCheck.CRITICAL));
         advance(TestServer.RECONNECT_TIMEOUT.dividedBy(2));
         test.members.forget("web");
         advance(Duration.ZERO);
@@ -254,7 +258,7 @@ class NodeTokenBinderTest {
 
         advance(TestServer.RECONNECT_TIMEOUT.dividedBy(2));
 
-        await().until(() -> CatalogTable.node(test.state(), "web") == null);
+        awaitWakeUp().until(() -> CatalogTable.node(test.state(), "web") == null);
     }
 
     @ParameterizedTest
@@ -262,10 +266,11 @@ class NodeTokenBinderTest {
     void newInstallationNeedsNodeWriteOrAnOperator(String id, boolean hasToken) {
         assertThat(writes("first", "web")).isTrue();
         announce("web", id, "second");
-        await().until(() -> {
-            advance(CatalogMembers.CONFIRMATION_DELAY);
-            return serfHealth("web").equals(HealthCheck.CRITICAL);
-        });
+        awaitWakeUp()
+                .until(() -> {
+                    advance(CatalogMembers.CONFIRMATION_DELAY);
+                    return serfHealth("web").equals(HealthCheck.CRITICAL);
+                });
         var register =
                 ServerRequest.of(AgentNodeEndpoint.REGISTER, StateTokenResolver.digest("second"))
                         .withBody(
@@ -278,7 +283,7 @@ class NodeTokenBinderTest {
         send("root", hasToken ? register : ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, "web"));
 
         awaitBound("web", "second");
-        await().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
+        awaitWakeUp().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
         assertThat(CatalogTable.check(test.state(), "web", "disk")).isNull();
     }
 
@@ -364,7 +369,7 @@ class NodeTokenBinderTest {
     @Test
     void bindsAgentOnceItAnnouncesToken() {
         member("old", ANOTHER, MembershipView.State.ALIVE, Map.of());
-        await().until(() -> CatalogTable.node(test.state(), "old") != null);
+        awaitWakeUp().until(() -> CatalogTable.node(test.state(), "old") != null);
         announce("db", "aaaaaaaa-1111-2222-3333-444444444404", "third");
         awaitBound("db", "third");
         assertThat(AclTables.boundTo(test.state(), "old")).isNull();

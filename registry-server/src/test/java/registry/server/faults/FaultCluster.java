@@ -207,7 +207,7 @@ final class FaultCluster implements AutoCloseable {
     }
 
     Node awaitLeader() {
-        return await().atMost(Duration.ofSeconds(60)).until(this::leader, Objects::nonNull);
+        return await().until(this::leader, Objects::nonNull);
     }
 
     /**
@@ -216,8 +216,7 @@ final class FaultCluster implements AutoCloseable {
      */
     void put(String key, String value) {
         var write = new KvWrite(KvWrite.Verb.SET, key, value.getBytes(UTF_8), 0, 0, null);
-        await().atMost(Duration.ofSeconds(60))
-                .ignoreException(ApiException.class)
+        await().ignoreException(ApiException.class)
                 .until(() -> awaitLeader().incarnation().write(write));
     }
 

@@ -1,6 +1,5 @@
 package registry.server.faults;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.awaitility.Awaitility.await;
 
 import java.io.ByteArrayOutputStream;
@@ -46,7 +45,7 @@ final class FaultRun {
                 nemesis.healAll();
                 cluster.awaitHealthy(RECOVERY_TIMEOUT);
                 long before = registers.acknowledged();
-                await().atMost(10, SECONDS).until(() -> registers.acknowledged() > before + 20);
+                await().until(() -> registers.acknowledged() > before + 20);
             } catch (ConditionTimeoutException e) {
                 violations.add("cluster did not recover after the faults ended: " + state(cluster));
             }
@@ -54,9 +53,8 @@ final class FaultRun {
             try {
                 // Stop waiting if servers have applied different writes, because they can never
                 // converge.
-                await().atMost(20, SECONDS)
-                        .until(() ->
-                                !cluster.applied.violations().isEmpty() || statesMatch(cluster));
+                await().until(() ->
+                        !cluster.applied.violations().isEmpty() || statesMatch(cluster));
             } catch (ConditionTimeoutException e) {
                 violations.add("servers did not converge to the same state: " + state(cluster));
             }

@@ -1,6 +1,5 @@
 package registry.server.faults;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -23,10 +22,9 @@ class PeerAddressCopyTest {
     void missingCopyDoesNotMeanThatServerHasNoPeers() {
         try (var cluster = new FaultCluster(tmp, 1).start()) {
             Path dataDir = cluster.nodes.getFirst().incarnation().dir;
-            await().atMost(60, SECONDS)
-                    .untilAsserted(() ->
-                            assertThat(RaftStorage.hasPeers(new RowBackups(dataDir).read()))
-                                    .contains(false));
+            await().untilAsserted(() ->
+                    assertThat(RaftStorage.hasPeers(new RowBackups(dataDir).read()))
+                            .contains(false));
         }
         assertThat(RaftStorage.hasPeers(List.of())).isEmpty();
     }
@@ -46,11 +44,10 @@ class PeerAddressCopyTest {
     }
 
     private static void awaitBackups(Node node) {
-        await().atMost(60, SECONDS)
-                .untilAsserted(() -> {
-                    List<RowBackups.Row> backups = new RowBackups(node.incarnation().dir).read();
-                    assertThat(RaftStorage.hasPeers(backups)).contains(true);
-                    assertThat(RaftStorage.clusterId(backups)).isNotEmpty();
-                });
+        await().untilAsserted(() -> {
+            List<RowBackups.Row> backups = new RowBackups(node.incarnation().dir).read();
+            assertThat(RaftStorage.hasPeers(backups)).contains(true);
+            assertThat(RaftStorage.clusterId(backups)).isNotEmpty();
+        });
     }
 }

@@ -2,7 +2,6 @@ package registry.server.faults;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -37,8 +36,7 @@ class StaleReadsTest {
     void start() {
         cluster = new FaultCluster(tmp, 3).start();
         cluster.put("key", "old");
-        await().atMost(60, SECONDS)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(() -> cluster.nodes.stream().allMatch(node -> value(node).equals("old")));
     }
 
@@ -63,14 +61,8 @@ class StaleReadsTest {
     void serverRestartedWithoutQuorumRejectsStaleReadsUntilItHasCaughtUp() {
         Node restarted = cluster.nodes.getFirst();
         cluster.put("large enough for a snapshot", "x".repeat(50_000));
-        await().atMost(60, SECONDS)
-                .until(() ->
-                        !restarted
-                                .incarnation()
-                                .consensus
-                                .stats()
-                                .get("last_snapshot_index")
-                                .equals("0"));
+        await().until(() ->
+                !restarted.incarnation().consensus.stats().get("last_snapshot_index").equals("0"));
         cluster.put("key", "new");
         cluster.nodes.forEach(node -> node.kill(false));
 
@@ -81,10 +73,7 @@ class StaleReadsTest {
                 .isPositive();
         assertThatThrownBy(() -> read(restarted)).hasMessage("No cluster leader");
         cluster.nodes.forEach(Node::start);
-        String firstValue =
-                await().atMost(60, SECONDS)
-                        .ignoreExceptions()
-                        .until(() -> value(restarted), _ -> true);
+        String firstValue = await().ignoreExceptions().until(() -> value(restarted), _ -> true);
         assertThat(firstValue).isEqualTo("new");
     }
 
@@ -108,18 +97,17 @@ class StaleReadsTest {
         try {
             cluster.put("key", "new");
             long changed = System.nanoTime();
-            await().atMost(60, SECONDS)
-                    .until(() -> {
-                        long ageMillis = NANOSECONDS.toMillis(System.nanoTime() - changed);
-                        ApiResponse stale = read(follower);
-                        assertThat(stale.body()).asString().isEqualTo("old");
-                        assertThat(stale.lastContactMillis()).isGreaterThanOrEqualTo(ageMillis);
-                        return ageMillis > 1_000;
-                    });
+            await().until(() -> {
+                long ageMillis = NANOSECONDS.toMillis(System.nanoTime() - changed);
+                ApiResponse stale = read(follower);
+                assertThat(stale.body()).asString().isEqualTo("old");
+                assertThat(stale.lastContactMillis()).isGreaterThanOrEqualTo(ageMillis);
+                return ageMillis > 1_000;
+            });
         } finally {
             disk.complete(null);
         }
-        await().atMost(60, SECONDS).until(() -> read(follower).lastContactMillis() < 1_000);
+        await().until(() -> read(follower).lastContactMillis() < 1_000);
         assertThat(value(follower)).isEqualTo("new");
     }
 }

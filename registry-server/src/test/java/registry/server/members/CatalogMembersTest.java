@@ -2,7 +2,7 @@ package registry.server.members;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.time.Duration;
 import java.util.List;
@@ -48,33 +48,34 @@ class CatalogMembersTest {
         member("undecided", 0, "");
         member("web", 0, "ours");
 
-        await().untilAsserted(() -> assertThat(nodes()).contains("web"));
+        awaitWakeUp().untilAsserted(() -> assertThat(nodes()).contains("web"));
         assertThat(nodes()).doesNotContain("stray", "stray-client", "undecided");
-        await().untilAsserted(() ->
-                assertThat(test.text(HealthSummaryEndpoint.SUMMARY.name(), ""))
-                        .startsWith("{\"State\":\"down\"")
-                        .contains(
-                                "Two clusters",
-                                "stray (10.0.0.1)",
-                                "stray-client (10.0.0.1)",
-                                "registry leave"));
+        awaitWakeUp()
+                .untilAsserted(() ->
+                        assertThat(test.text(HealthSummaryEndpoint.SUMMARY.name(), ""))
+                                .startsWith("{\"State\":\"down\"")
+                                .contains(
+                                        "Two clusters",
+                                        "stray (10.0.0.1)",
+                                        "stray-client (10.0.0.1)",
+                                        "registry leave"));
     }
 
     @ParameterizedTest
     @CsvSource({"0, 60", "8300, 3"})
     void memberOfAnotherClusterIsDeregisteredAfterTheDelay(int rpcPort, int delaySeconds) {
         member("app", rpcPort, "ours");
-        await().untilAsserted(() -> assertThat(nodes()).contains("app"));
+        awaitWakeUp().untilAsserted(() -> assertThat(nodes()).contains("app"));
         member("app", rpcPort, "theirs");
         member("marker1", 0, "ours");
-        await().untilAsserted(() -> assertThat(nodes()).contains("marker1"));
+        awaitWakeUp().untilAsserted(() -> assertThat(nodes()).contains("marker1"));
 
         test.nanos.addAndGet(Duration.ofSeconds(delaySeconds - 1).toNanos());
         member("marker2", 0, "ours");
-        await().untilAsserted(() -> assertThat(nodes()).contains("marker2"));
+        awaitWakeUp().untilAsserted(() -> assertThat(nodes()).contains("marker2"));
         assertThat(nodes()).contains("app");
 
         test.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
-        await().untilAsserted(() -> assertThat(nodes()).doesNotContain("app"));
+        awaitWakeUp().untilAsserted(() -> assertThat(nodes()).doesNotContain("app"));
     }
 }

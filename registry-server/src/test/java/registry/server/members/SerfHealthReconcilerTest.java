@@ -1,7 +1,7 @@
 package registry.server.members;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.time.Duration;
 import java.util.List;
@@ -26,7 +26,7 @@ class SerfHealthReconcilerTest {
     @BeforeEach
     void registerServer() {
         test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
-        await().until(() -> health("n1").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n1").contains("\"passing\""));
     }
 
     private String health(String node) {
@@ -47,12 +47,12 @@ class SerfHealthReconcilerTest {
     @Test
     void marksFailedMemberCriticalUntilItRecovers() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED);
-        await().until(() -> health("n2").contains("\"Status\":\"critical\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"Status\":\"critical\""));
         assertThat(health("n2")).contains("\"Output\":\"Agent not live or unreachable\"");
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/services", "")).isEqualTo("{\"consul\":[]}");
     }
 
@@ -64,23 +64,25 @@ class SerfHealthReconcilerTest {
                 """);
         test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
         test.members.put("n2", "10.0.0.2", 8300, MembershipView.State.ALIVE);
-        await().until(() -> test.text("GET /v1/catalog/service/", "consul").contains("\"n2\""));
+        awaitWakeUp()
+                .until(() -> test.text("GET /v1/catalog/service/", "consul").contains("\"n2\""));
 
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
 
-        await().until(() -> !test.text("GET /v1/catalog/service/", "consul").contains("\"n2\""));
+        awaitWakeUp()
+                .until(() -> !test.text("GET /v1/catalog/service/", "consul").contains("\"n2\""));
         assertThat(test.text("GET /v1/catalog/service/", "consul")).contains("\"n1\"", "\"n3\"");
     }
 
     @Test
     void deregistersMemberThatLeft() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.LEFT);
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
         test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.LEFT);
         test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n3").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n3").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/node/", "n1")).isNotEqualTo("null");
     }
 
@@ -92,9 +94,9 @@ class SerfHealthReconcilerTest {
                  "NodeMeta":{"os":"linux"}}\
                 """);
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.99", 0, MembershipView.State.ALIVE);
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains("10.0.0.99"));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").contains("10.0.0.99"));
         assertThat(test.text("GET /v1/catalog/node/", "n2"))
                 .contains("\"TaggedAddresses\":{\"lan\":\"10.0.0.2\"},\"Meta\":{\"os\":\"linux\"}");
     }
@@ -104,26 +106,26 @@ class SerfHealthReconcilerTest {
         long index = test.consensus.index();
         test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         assertThat(test.consensus.index()).isEqualTo(index + 1);
     }
 
     /** Starts a new Raft term in which node n2 is passing in the catalog but unknown to gossip. */
     private void restartWithoutMember(ProbeResult probeResult) {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         test.consensus.depose();
         test.members.forget("n2");
         test.members.respondToProbes("n2", probeResult);
         test.consensus.elect();
-        await().until(() -> test.members.probes("n2") > 0);
+        awaitWakeUp().until(() -> test.members.probes("n2") > 0);
     }
 
     /** Advances the clock and waits until the leader has started another probe of n2. */
     private void advanceClockAndAwaitProbe(int seconds) {
         int before = test.members.probes("n2");
         advanceClock(Duration.ofSeconds(seconds));
-        await().until(() -> test.members.probes("n2") > before);
+        awaitWakeUp().until(() -> test.members.probes("n2") > before);
     }
 
     @ParameterizedTest
@@ -136,9 +138,9 @@ class SerfHealthReconcilerTest {
 
         advanceClockAndAwaitProbe(1);
 
-        await().until(() -> health("n2").contains("\"critical\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"critical\""));
         advanceClock(TestServer.RECONNECT_TIMEOUT);
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
     }
 
     @Test
@@ -162,19 +164,19 @@ class SerfHealthReconcilerTest {
     @EnumSource(names = {"FAILED", "LEFT"})
     void newLeaderIgnoresOutdatedRecordOfMemberThatResponds(MembershipView.State outdated) {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         test.consensus.depose();
         test.members.put("n2", "10.0.0.2", 0, outdated, NODE_ID);
         test.members.respondToProbes("n2", ProbeResult.RUNNING);
 
         test.consensus.elect();
 
-        await().until(() -> test.members.probes("n2") > 0);
+        awaitWakeUp().until(() -> test.members.probes("n2") > 0);
         advanceClockAndAwaitProbe(60);
         assertThat(health("n2")).contains("\"passing\"");
         test.members.respondToProbes("n2", ProbeResult.NOT_FOUND);
         advanceClockAndAwaitProbe(1);
-        await().until(() -> !health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> !health("n2").contains("\"passing\""));
     }
 
     /**
@@ -188,11 +190,12 @@ class SerfHealthReconcilerTest {
                 {"Node":"n2","Address":"10.0.0.2","ID":"%s","Service":{"ID":"web","Service":"web"}}\
                 """
                         .formatted(NODE_ID));
-        await().until(() -> test.members.probes("n2") > 0);
+        awaitWakeUp().until(() -> test.members.probes("n2") > 0);
 
         advanceClockAndAwaitProbe(6);
 
-        await().until(() -> test.text("GET /v1/health/service/", "web").contains("\"critical\""));
+        awaitWakeUp()
+                .until(() -> test.text("GET /v1/health/service/", "web").contains("\"critical\""));
     }
 
     @Test
@@ -205,11 +208,11 @@ class SerfHealthReconcilerTest {
     @Test
     void deregistersFailedMemberThatGossipReaps() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED);
-        await().until(() -> health("n2").contains("\"critical\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"critical\""));
         test.members.forget("n2");
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
     }
 
     private void advanceClock(Duration time) {
@@ -224,14 +227,14 @@ class SerfHealthReconcilerTest {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         assertThat(test.consensus.index()).isEqualTo(index);
         test.consensus.elect();
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
     }
 
     @Test
     void rejectedMemberDoesNotBlockOthers() {
         test.members.put("n2", "", 0, MembershipView.State.ALIVE);
         test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
-        await().until(() -> health("n3").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n3").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
 
@@ -239,15 +242,15 @@ class SerfHealthReconcilerTest {
     @Test
     void replacesFailedNodeWithOneCommand() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED, NODE_ID);
-        await().until(() -> health("n2").contains("\"critical\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"critical\""));
         long index = test.consensus.index();
 
         String fresh = "11111111-2222-3333-4444-555555555599";
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, fresh);
 
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
         assertThat(test.consensus.index()).isEqualTo(index + 1);
     }
 
@@ -255,17 +258,17 @@ class SerfHealthReconcilerTest {
     @Test
     void agentAtAnotherAddressReplacesPassingNodeOnlyWhenProbesTimeOut() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         String fresh = "11111111-2222-3333-4444-555555555599";
         test.members.put("n2", "10.0.0.9", 0, MembershipView.State.ALIVE, fresh);
-        await().until(() -> test.members.probes("n2") > 0);
+        awaitWakeUp().until(() -> test.members.probes("n2") > 0);
         advanceClockAndAwaitProbe(5);
         assertThat(test.text("GET /v1/catalog/node/", "n2")).contains(NODE_ID);
         assertThat(health("n2")).contains("\"passing\"");
 
         advanceClockAndAwaitProbe(1);
 
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
     }
 
     /**
@@ -289,11 +292,11 @@ class SerfHealthReconcilerTest {
         // different name.
         String fresh = "11111111-2222-3333-4444-555555555599";
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, fresh);
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
         test.members.put("n3", "10.0.0.2", 0, MembershipView.State.ALIVE, first);
-        await().until(() -> test.text("GET /v1/catalog/node/", "n3").contains(first));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n3").contains(first));
         for (String node : new String[] {"n2", "n3"}) {
-            await().until(() -> health(node).contains("\"passing\""));
+            awaitWakeUp().until(() -> health(node).contains("\"passing\""));
             assertThat(test.text("GET /v1/catalog/node/", node)).doesNotContain("\"web\"");
         }
     }
@@ -303,7 +306,7 @@ class SerfHealthReconcilerTest {
     @ValueSource(booleans = {false, true})
     void reinstalledAgentWithTheSameNodeIdInheritsNothing(boolean hasFailed) {
         announce("10.0.0.2", MembershipView.State.ALIVE, "first");
-        await().until(() -> AclTables.boundTo(test.state(), "n2") != null);
+        awaitWakeUp().until(() -> AclTables.boundTo(test.state(), "n2") != null);
         test.register(
                 """
                 {"Node":"n2","SkipNodeUpdate":true,"Service":{"Service":"web"}}\
@@ -311,23 +314,23 @@ class SerfHealthReconcilerTest {
         test.write("PUT /v1/session/create", "", Map.of("Node", "n2", "NodeChecks", List.of()));
         if (hasFailed) {
             announce("10.0.0.2", MembershipView.State.FAILED, "first");
-            await().until(() -> health("n2").contains("\"critical\""));
+            awaitWakeUp().until(() -> health("n2").contains("\"critical\""));
         }
 
         announce("10.0.0.2", MembershipView.State.ALIVE, "second");
 
-        await().until(() -> test.text("GET /v1/catalog/service/", "web").equals("[]"));
-        await().until(() -> health("n2").contains("\"passing\""));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/service/", "web").equals("[]"));
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
         assertThat(test.text("GET /v1/session/node/", "n2")).isEqualTo("[]");
     }
 
     @Test
     void withoutAclsGossipMovesAndRenamesNodeThatHasNodeToken() {
         announce("10.0.0.2", MembershipView.State.ALIVE, "first");
-        await().until(() -> AclTables.boundTo(test.state(), "n2") != null);
+        awaitWakeUp().until(() -> AclTables.boundTo(test.state(), "n2") != null);
 
         announce("10.0.0.9", MembershipView.State.ALIVE, "first");
-        await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains("10.0.0.9"));
+        awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").contains("10.0.0.9"));
 
         test.members.forget("n2");
         test.members.put(
@@ -337,7 +340,7 @@ class SerfHealthReconcilerTest {
                 MembershipView.State.ALIVE,
                 NODE_ID,
                 Map.of(MembershipView.NODE_TOKEN, "first"));
-        await().until(() -> health("n3").contains("\"passing\""));
+        awaitWakeUp().until(() -> health("n3").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
 

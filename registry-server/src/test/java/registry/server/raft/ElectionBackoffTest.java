@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import com.alipay.sofa.jraft.util.timer.Timer;
 import java.util.concurrent.CompletableFuture;
@@ -107,6 +108,6 @@ class ElectionBackoffTest {
         long startNanos = System.nanoTime();
         var ran = new CompletableFuture<Long>();
         timer.newTimeout(timeout -> ran.complete(System.nanoTime()), delayMillis, MILLISECONDS);
-        return (ran.get(10, SECONDS) - startNanos) / 1_000_000;
+        return (ran.get(WAIT_SECONDS, SECONDS) - startNanos) / 1_000_000;
     }
 }

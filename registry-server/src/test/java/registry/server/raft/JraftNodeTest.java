@@ -1,11 +1,11 @@
 package registry.server.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
@@ -132,7 +132,7 @@ class JraftNodeTest {
         try (TestServer server = TestServer.open(tmp, 20_000)) {
             writeAndAwaitSnapshot(server, 1000, 1500);
             writeAndAwaitSnapshot(server, 1500, 2000);
-            await().atMost(10, SECONDS).until(() -> !snapshots().contains(snapshots.getFirst()));
+            await().until(() -> !snapshots().contains(snapshots.getFirst()));
         }
         try (TestServer server = TestServer.open(tmp, 20_000)) {
             assertThat(server.stateMachine.numbers())
@@ -144,7 +144,7 @@ class JraftNodeTest {
     void failsToStartWhenAllSnapshotsAreDamaged() throws IOException {
         try (TestServer server = TestServer.open(tmp, 20_000)) {
             writeWithTwoSnapshots(server);
-            await().atMost(10, SECONDS).until(() -> firstLogIndex(server) > 1);
+            await().until(() -> firstLogIndex(server) > 1);
         }
         for (Path snapshot : snapshots()) {
             flipByte(snapshot);
@@ -228,7 +228,7 @@ class JraftNodeTest {
             for (int from = 0; from < 40_000; from += 10_000) {
                 writeAndAwaitSnapshot(server, from, from + 10_000);
             }
-            await().atMost(10, SECONDS).until(() -> firstLogIndex(server) > 20_000);
+            await().until(() -> firstLogIndex(server) > 20_000);
             assertThat(bytesBelow(tmp)).isLessThan(64L << 20);
         }
         assertThat(snapshots()).hasSize(2);
@@ -246,7 +246,7 @@ class JraftNodeTest {
             server.consensus.maintain();
             assertThat(snapshots()).isEmpty();
             server.consensus.maintain();
-            await().atMost(10, SECONDS).until(() -> snapshots().size() == 1);
+            awaitWakeUp().until(() -> snapshots().size() == 1);
             write(server, 10_000, 10_010);
             server.consensus.maintain();
         }
@@ -284,7 +284,7 @@ class JraftNodeTest {
                                 store,
                                 TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
                                 new GatedStateMachine(stateMachine, gate))) {
-            await().atMost(10, SECONDS).until(consensus::isReadyLeader);
+            await().until(consensus::isReadyLeader);
             List<CompletableFuture<Object>> proposals = new ArrayList<>();
             for (int i = 0; i < 6000; i++) {
                 proposals.add(consensus.propose(RecordingStateMachine.command(i, 0)));
@@ -318,7 +318,7 @@ class JraftNodeTest {
                 JraftNode consensus =
                         SoleVoter.start(
                                 store, TestServer.config(tmp, TestServer.SNAPSHOT_BYTES), gated)) {
-            await().atMost(30, SECONDS).until(consensus::isReadyLeader);
+            await().until(consensus::isReadyLeader);
             byte[] large = RecordingStateMachine.command(0, 200_000);
             List<CompletableFuture<Object>> accepted =
                     proposeAll(
@@ -362,8 +362,7 @@ class JraftNodeTest {
             assertThat(server.consensus.isReadyLeader()).isFalse();
             assertThat(server.consensus.stats()).containsEntry("state", "Shutdown");
         }
-        await().atMost(10, SECONDS)
-                .until(() -> proposals.stream().allMatch(CompletableFuture::isDone));
+        await().until(() -> proposals.stream().allMatch(CompletableFuture::isDone));
         long acknowledged =
                 proposals.stream().filter(future -> !future.isCompletedExceptionally()).count();
         // A command that is applied during shutdown may still be reported with an unknown outcome.
@@ -391,7 +390,7 @@ class JraftNodeTest {
                                 store,
                                 TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
                                 new GatedStateMachine(stateMachine, gate))) {
-            await().atMost(10, SECONDS).until(consensus::isLeader);
+            await().until(consensus::isLeader);
             CompletableFuture<Void> read = consensus.readIndex();
             try {
                 assertThat(consensus.isReadyLeader()).isFalse();
@@ -399,7 +398,7 @@ class JraftNodeTest {
             } finally {
                 gate.countDown();
             }
-            await().atMost(10, SECONDS).until(consensus::isReadyLeader);
+            await().until(consensus::isReadyLeader);
             consensus.readIndex().join();
             assertThat(stateMachine.numbers()).hasSize(100);
         }
@@ -416,13 +415,13 @@ class JraftNodeTest {
                                 stateMachine,
                                 (reason, cause) -> {},
                                 new RaftListener() {})) {
-            await().atMost(10, SECONDS).until(consensus::isReadyLeader);
+            await().until(consensus::isReadyLeader);
             consensus.propose(RecordingStateMachine.command(1, 0)).join();
             store.setDiskBehavior((row, sync) -> {
                 throw new RocksDBException("no space left");
             });
             CompletableFuture<Object> lost = consensus.propose(RecordingStateMachine.command(2, 0));
-            await().atMost(10, SECONDS).until(() -> store.exitCode() == 3);
+            await().until(() -> store.exitCode() == 3);
             assertThat(lost.isDone() && !lost.isCompletedExceptionally()).isFalse();
             assertThat(stateMachine.numbers()).containsExactly(1);
         }
@@ -458,7 +457,7 @@ class JraftNodeTest {
                                 new RecordingStateMachine(),
                                 (reason, cause) -> {},
                                 listener)) {
-            await().atMost(10, SECONDS).until(consensus::isReadyLeader);
+            await().until(consensus::isReadyLeader);
             long startNanos = System.nanoTime();
             consensus.propose(RecordingStateMachine.command(1, 0)).join();
             assertThat(commitNanos.get()).isBetween(1L, System.nanoTime() - startNanos);
@@ -489,7 +488,7 @@ class JraftNodeTest {
                                         stopped.compareAndSet(
                                                 null, reason + ": " + cause.getMessage()),
                                 new RaftListener() {})) {
-            await().atMost(10, SECONDS).until(consensus::isReadyLeader);
+            await().until(consensus::isReadyLeader);
             Object index = consensus.propose(RecordingStateMachine.command(1, 0)).join();
             assertThat(kind(consensus.propose(RecordingStateMachine.command(2, 0))))
                     .isEqualTo(Kind.UNKNOWN);
@@ -590,9 +589,8 @@ class JraftNodeTest {
      */
     private static void writeAndAwaitSnapshot(TestServer server, int from, int to) {
         write(server, from, to);
-        await().atMost(10, SECONDS)
-                .until(() ->
-                        Long.parseLong(server.consensus.stats().get("last_snapshot_index")) > from);
+        await().until(() ->
+                Long.parseLong(server.consensus.stats().get("last_snapshot_index")) > from);
     }
 
     private static Kind kind(CompletableFuture<?> future) {
@@ -606,9 +604,9 @@ class JraftNodeTest {
 
     private void writeWithTwoSnapshots(TestServer server) {
         write(server, 0, 500);
-        await().atMost(10, SECONDS).until(() -> !snapshots().isEmpty());
+        await().until(() -> !snapshots().isEmpty());
         write(server, 500, 1000);
-        await().atMost(10, SECONDS).until(() -> snapshots().size() == 2);
+        await().until(() -> snapshots().size() == 2);
     }
 
     /** Returns the snapshot files, oldest first. */

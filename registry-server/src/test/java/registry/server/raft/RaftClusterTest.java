@@ -4,6 +4,8 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -77,25 +79,24 @@ class RaftClusterTest {
         Member leader = leader();
         write(leader, 0, 2000);
         // If leadership changed during the writes, the former leader may still be catching up.
-        await().atMost(20, SECONDS).until(() -> leader.stateMachine.numbers().length == 2000);
+        await().until(() -> leader.stateMachine.numbers().length == 2000);
         for (Member member : members.values()) {
-            await().atMost(20, SECONDS).until(() -> member.stateMachine.numbers().length == 2000);
+            await().until(() -> member.stateMachine.numbers().length == 2000);
             assertThat(member.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
         }
-        await().atMost(20, SECONDS)
-                .untilAsserted(() -> {
-                    List<Member> leaders =
-                            members.values().stream()
-                                    .filter(member -> member.consensus.isReadyLeader())
-                                    .toList();
-                    assertThat(leaders).hasSize(1);
-                    assertThat(members.values())
-                            .allMatch(member ->
-                                    member.consensus
-                                            .members()
-                                            .leaderId()
-                                            .equals(leaders.getFirst().raftId));
-                });
+        await().untilAsserted(() -> {
+            List<Member> leaders =
+                    members.values().stream()
+                            .filter(member -> member.consensus.isReadyLeader())
+                            .toList();
+            assertThat(leaders).hasSize(1);
+            assertThat(members.values())
+                    .allMatch(member ->
+                            member.consensus
+                                    .members()
+                                    .leaderId()
+                                    .equals(leaders.getFirst().raftId));
+        });
     }
 
     @Test
@@ -115,8 +116,7 @@ class RaftClusterTest {
                     follower.start(List.of());
                 }
                 Member newLeader =
-                        await().atMost(60, SECONDS)
-                                .until(
+                        await().until(
                                         () ->
                                                 followers.stream()
                                                         .filter(member ->
@@ -142,7 +142,7 @@ class RaftClusterTest {
             member.store.copyTo(tmp.resolve("backup-" + member.raftId));
         }
         write(leader(), 5, 10);
-        await().atMost(20, SECONDS).until(() -> witness.stateMachine.numbers().length == 10);
+        await().until(() -> witness.stateMachine.numbers().length == 10);
 
         isolated = witness.raftId;
         for (Member member : rolledBack) {
@@ -158,15 +158,14 @@ class RaftClusterTest {
                 member.open();
                 member.start(List.of());
             }
-            await().atMost(20, SECONDS).until(() -> !witness.consensus.isLeader());
+            await().until(() -> !witness.consensus.isLeader());
             newLeader = leader();
         } while (term(newLeader) <= term(witness));
         write(newLeader, 100, 120);
         witness.mayVote = false;
         isolated = "";
 
-        await().atMost(20, SECONDS)
-                .until(() -> witness.fatalError.contains("conflict with the leader's log"));
+        await().until(() -> witness.fatalError.contains("conflict with the leader's log"));
         assertThat(witness.stateMachine.numbers())
                 .containsExactlyInAnyOrder(LongStream.range(0, 10).toArray());
         witness.stop();
@@ -186,15 +185,12 @@ class RaftClusterTest {
         List<Member> followers = others(leader);
         members.values().forEach(member -> member.mayVote = member != followers.getFirst());
         write(leader, 0, 5);
-        await().atMost(20, SECONDS)
-                .until(() -> followers.getFirst().stateMachine.numbers().length == 5);
+        await().until(() -> followers.getFirst().stateMachine.numbers().length == 5);
 
         leader.stop();
-        await().atMost(20, SECONDS)
-                .until(() ->
-                        followers.stream()
-                                .allMatch(
-                                        member -> member.consensus.members().leaderId().isEmpty()));
+        await().until(() ->
+                followers.stream()
+                        .allMatch(member -> member.consensus.members().leaderId().isEmpty()));
         await().during(2, SECONDS)
                 .atMost(20, SECONDS)
                 .until(() -> followers.stream().noneMatch(member -> member.consensus.isLeader()));
@@ -205,9 +201,7 @@ class RaftClusterTest {
 
     @Test
     void leaderReportsLastQuorumContact() {
-        await().atMost(20, SECONDS)
-                .until(() ->
-                        members.values().stream().anyMatch(leader -> leader.quorumMillis >= 0));
+        await().until(() -> members.values().stream().anyMatch(leader -> leader.quorumMillis >= 0));
         assertThat(members.values()).allMatch(member -> member.quorumMillis < 20_000);
     }
 
@@ -222,7 +216,7 @@ class RaftClusterTest {
         electionTimeoutMillis = 60_000;
         bootstrap(List.of("m1", "m2", "m3"));
 
-        await().atMost(30, SECONDS)
+        awaitWakeUp()
                 .until(() ->
                         members.values().stream()
                                 .anyMatch(member -> member.consensus.isReadyLeader()));
@@ -237,14 +231,12 @@ class RaftClusterTest {
             read(follower);
             assertThat(follower.stateMachine.numbers()).hasSizeGreaterThanOrEqualTo(i + 1);
         }
-        await().atMost(20, SECONDS)
-                .until(() ->
-                        members.values().stream()
-                                .filter(member -> !member.consensus.isLeader())
-                                .map(member ->
-                                        member.consensus.propose(
-                                                RecordingStateMachine.command(1, 1)))
-                                .allMatch(CompletableFuture::isCompletedExceptionally));
+        await().until(() ->
+                members.values().stream()
+                        .filter(member -> !member.consensus.isLeader())
+                        .map(member ->
+                                member.consensus.propose(RecordingStateMachine.command(1, 1)))
+                        .allMatch(CompletableFuture::isCompletedExceptionally));
     }
 
     @Test
@@ -256,8 +248,8 @@ class RaftClusterTest {
         write(second, 500, 1000);
         first.open();
         first.start(List.of());
-        await().atMost(20, SECONDS).until(() -> first.stateMachine.numbers().length == 1000);
-        await().atMost(20, SECONDS).until(() -> second.stateMachine.numbers().length == 1000);
+        await().until(() -> first.stateMachine.numbers().length == 1000);
+        await().until(() -> second.stateMachine.numbers().length == 1000);
         assertThat(first.stateMachine.numbers()).isEqualTo(second.stateMachine.numbers());
         assertThat(Arrays.stream(second.stateMachine.numbers()).sorted().toArray())
                 .isEqualTo(LongStream.range(0, 1000).toArray());
@@ -270,19 +262,18 @@ class RaftClusterTest {
         write(leader, 0, 100);
         behind.stop();
         writeWithSnapshots(leader, 100, 3100);
-        await().atMost(20, SECONDS)
-                .until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 200);
+        await().until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 200);
         behind.open();
         behind.start(List.of());
-        await().atMost(20, SECONDS).until(() -> behind.stateMachine.numbers().length == 3100);
-        await().atMost(20, SECONDS).until(() -> leader.stateMachine.numbers().length == 3100);
+        await().until(() -> behind.stateMachine.numbers().length == 3100);
+        await().until(() -> leader.stateMachine.numbers().length == 3100);
         assertThat(behind.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
         assertThat(behind.stateMachine.events()).anyMatch(event -> event.startsWith("load "));
         write(leader, 3100, 3200);
         behind.stop();
         behind.open();
         behind.start(List.of());
-        await().atMost(20, SECONDS).until(() -> behind.stateMachine.numbers().length == 3200);
+        await().until(() -> behind.stateMachine.numbers().length == 3200);
     }
 
     /**
@@ -312,10 +303,9 @@ class RaftClusterTest {
         Member leader = leader();
         synchronized (leader.stateMachine) {
             var write = leader.consensus.propose(RecordingStateMachine.command(0, 0));
-            await().atMost(10, SECONDS)
-                    .until(() -> others(leader).getFirst().stateMachine.numbers().length == 1);
+            await().until(() -> others(leader).getFirst().stateMachine.numbers().length == 1);
 
-            leader.consensus.readIndex().get(20, SECONDS);
+            leader.consensus.readIndex().get(WAIT_SECONDS, SECONDS);
 
             assertThat(write).isNotDone();
         }
@@ -327,11 +317,13 @@ class RaftClusterTest {
         Member follower = others(leader).getFirst();
         await().ignoreExceptions().untilAsserted(() -> follower.consensus.readIndex().get());
         synchronized (follower.stateMachine) {
-            leader.consensus.propose(RecordingStateMachine.command(0, 0)).get(20, SECONDS);
+            leader.consensus
+                    .propose(RecordingStateMachine.command(0, 0))
+                    .get(WAIT_SECONDS, SECONDS);
 
             CompletableFuture<Void> read = follower.consensus.readIndex();
 
-            await().atMost(20, SECONDS).until(read::isCompletedExceptionally);
+            await().until(read::isCompletedExceptionally);
         }
     }
 
@@ -340,13 +332,12 @@ class RaftClusterTest {
         Member first = leader();
         write(first, 0, 100);
         first.transport.close();
-        await().atMost(5, SECONDS).until(() -> !first.consensus.isReadyLeader());
-        await().atMost(20, SECONDS).until(() -> !first.consensus.isLeader());
+        awaitWakeUp().until(() -> !first.consensus.isReadyLeader());
+        await().until(() -> !first.consensus.isLeader());
         List<Member> others = others(first);
-        await().atMost(20, SECONDS)
-                .until(() -> others.stream().anyMatch(member -> member.consensus.isReadyLeader()));
+        await().until(() -> others.stream().anyMatch(member -> member.consensus.isReadyLeader()));
         CompletableFuture<Void> read = first.consensus.readIndex();
-        await().atMost(20, SECONDS).until(read::isCompletedExceptionally);
+        await().until(read::isCompletedExceptionally);
     }
 
     /**
@@ -358,54 +349,49 @@ class RaftClusterTest {
     void learnerIsReadyForPromotionAfterCatchingUp() throws Exception {
         Member leader = leader();
         writeWithSnapshots(leader, 0, 3000);
-        await().atMost(20, SECONDS)
-                .until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 500);
+        await().until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 500);
         Member joiner = new Member("n4");
         members.put("n4", joiner);
         CountDownLatch gate = new CountDownLatch(1);
         joiner.stateMachine.beforeLoad(() -> awaitGate(gate));
         joiner.start(List.of());
         change(joiner.raftId, false);
-        await().atMost(20, SECONDS)
-                .until(() ->
-                        leader().consensus.members().progress(peer -> peer).stream()
-                                .anyMatch(followerProgress ->
-                                        followerProgress.raftId().equals(joiner.raftId)
-                                                && followerProgress.responsive()));
+        await().until(() ->
+                leader().consensus.members().progress(peer -> peer).stream()
+                        .anyMatch(followerProgress ->
+                                followerProgress.raftId().equals(joiner.raftId)
+                                        && followerProgress.responsive()));
         try {
             assertThat(leader().consensus.members().readyLearners()).isEmpty();
         } finally {
             gate.countDown();
         }
-        await().atMost(20, SECONDS)
-                .until(() -> leader().consensus.members().readyLearners().contains(joiner.raftId));
+        await().until(() -> leader().consensus.members().readyLearners().contains(joiner.raftId));
         change(joiner.raftId, true);
-        await().atMost(20, SECONDS)
-                .until(() -> leader().consensus.members().aliveVoters().contains(joiner.raftId));
-        await().atMost(20, SECONDS).until(() -> joiner.stateMachine.numbers().length == 3000);
+        await().until(() -> leader().consensus.members().aliveVoters().contains(joiner.raftId));
+        await().until(() -> joiner.stateMachine.numbers().length == 3000);
     }
 
     /**
      * Adds a learner or voter through the current leader, and starts over if leadership changes.
      */
     private void change(String raftId, boolean voter) {
-        await().atMost(60, SECONDS)
-                .until(() -> {
-                    JraftNode leaderNode = leader().consensus;
-                    try {
-                        if (!voter) {
-                            leaderNode.members().change(new MemberChange.AddLearner(raftId));
-                            return true;
-                        }
-                        if (hasPeer(leaderNode, raftId, false)) {
-                            leaderNode.members().change(new MemberChange.RemoveLearner(raftId));
-                        }
-                        leaderNode.members().change(new MemberChange.AddVoter(raftId));
-                        return true;
-                    } catch (ApiException maybeDone) {
-                        return hasPeer(leaderNode, raftId, voter);
-                    }
-                });
+        await().until(() -> {
+            JraftNode leaderNode = leader().consensus;
+            try {
+                if (!voter) {
+                    leaderNode.members().change(new MemberChange.AddLearner(raftId));
+                    return true;
+                }
+                if (hasPeer(leaderNode, raftId, false)) {
+                    leaderNode.members().change(new MemberChange.RemoveLearner(raftId));
+                }
+                leaderNode.members().change(new MemberChange.AddVoter(raftId));
+                return true;
+            } catch (ApiException maybeDone) {
+                return hasPeer(leaderNode, raftId, voter);
+            }
+        });
     }
 
     private static boolean hasPeer(JraftNode group, String raftId, boolean voter) {
@@ -476,7 +462,7 @@ class RaftClusterTest {
         });
         full.start(List.of());
         good.start(List.of());
-        await().atMost(20, SECONDS).until(() -> full.store.exitCode() == 3);
+        await().until(() -> full.store.exitCode() == 3);
         await().during(2, SECONDS)
                 .atMost(5, SECONDS)
                 .until(() -> !good.consensus.isLeader() && !full.consensus.isLeader());
@@ -495,7 +481,7 @@ class RaftClusterTest {
         });
         full.start(List.of());
         write(leader, 0, 100);
-        await().atMost(20, SECONDS).until(() -> full.store.exitCode() == 3);
+        await().until(() -> full.store.exitCode() == 3);
         write(leader, 100, 200);
         assertThat(full.stateMachine.numbers()).isEmpty();
     }
@@ -518,7 +504,7 @@ class RaftClusterTest {
         write(leader, 0, 1);
         long term = leader.stateMachine.leadingTerm();
         for (Member other : others(leader)) {
-            await().atMost(10, SECONDS).until(() -> other.stateMachine.numbers().length == 1);
+            await().until(() -> other.stateMachine.numbers().length == 1);
             var once = new AtomicBoolean();
             other.store.setDiskBehavior((row, sync) -> {
                 if (once.compareAndSet(false, true)) {
@@ -531,7 +517,7 @@ class RaftClusterTest {
         for (int i = 1; i < 30; i++) {
             proposals.add(leader.consensus.propose(RecordingStateMachine.command(i, 400_000)));
         }
-        proposals.forEach(proposal -> proposal.orTimeout(30, SECONDS).join());
+        proposals.forEach(proposal -> proposal.orTimeout(WAIT_SECONDS, SECONDS).join());
         assertThat(leader.stateMachine.leadingTerm()).isEqualTo(term);
     }
 
@@ -545,7 +531,7 @@ class RaftClusterTest {
         Member leader = leader();
         write(leader, 0, 16, (2 << 20) - 1024);
         for (Member member : members.values()) {
-            await().atMost(20, SECONDS).until(() -> member.stateMachine.numbers().length == 16);
+            await().until(() -> member.stateMachine.numbers().length == 16);
         }
         write(leader, 16, 17, RaftConnections.MAX_COMMAND_BYTES - Long.BYTES);
         assertThat(
@@ -554,13 +540,12 @@ class RaftClusterTest {
                                         17, RaftConnections.MAX_COMMAND_BYTES)))
                 .isCompletedExceptionally();
         for (Member member : members.values()) {
-            await().atMost(20, SECONDS).until(() -> member.stateMachine.numbers().length == 17);
+            await().until(() -> member.stateMachine.numbers().length == 17);
         }
     }
 
     private Member leader() {
-        return await().atMost(20, SECONDS)
-                .until(
+        return await().until(
                         () ->
                                 members.values().stream()
                                         .filter(member ->
@@ -582,10 +567,8 @@ class RaftClusterTest {
         for (int next = from; next < to; next += 500) {
             write(leader, next, next + 500);
             int written = next;
-            await().atMost(20, SECONDS)
-                    .until(() ->
-                            Long.parseLong(leader.consensus.stats().get("last_snapshot_index"))
-                                    > written);
+            await().until(() ->
+                    Long.parseLong(leader.consensus.stats().get("last_snapshot_index")) > written);
         }
     }
 
@@ -626,7 +609,7 @@ class RaftClusterTest {
 
     private static boolean isAcknowledged(CompletableFuture<Object> proposal) {
         try {
-            proposal.orTimeout(30, SECONDS).join();
+            proposal.orTimeout(WAIT_SECONDS, SECONDS).join();
             return true;
         } catch (CompletionException e) {
             if (e.getCause() instanceof ApiException error
@@ -639,12 +622,11 @@ class RaftClusterTest {
     }
 
     private static void read(Member member) {
-        await().atMost(20, SECONDS)
-                .until(() ->
-                        member.consensus
-                                .readIndex()
-                                .handle((done, error) -> error == null)
-                                .get(10, SECONDS));
+        await().until(() ->
+                member.consensus
+                        .readIndex()
+                        .handle((done, error) -> error == null)
+                        .get(WAIT_SECONDS, SECONDS));
     }
 
     private final class Member {

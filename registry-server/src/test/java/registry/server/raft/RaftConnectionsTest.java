@@ -4,6 +4,8 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
@@ -64,7 +66,7 @@ class RaftConnectionsTest {
         connections = new RaftConnections("me", 1, local, this::address);
         localAddress = local.listen(LOOPBACK);
         connections.connectOnly(Set.of("peer"));
-        await().atMost(5, SECONDS).until(() -> connections.isConnected("peer"));
+        await().until(() -> connections.isConnected("peer"));
     }
 
     private @Nullable InetSocketAddress address(String id) {
@@ -108,7 +110,7 @@ class RaftConnectionsTest {
         CompletableFuture<Object> reply = call("peer");
         assertThat(reply).isNotDone();
         connections.connectOnly(Set.of());
-        await().atMost(10, SECONDS).until(reply::isCompletedExceptionally);
+        awaitWakeUp().until(reply::isCompletedExceptionally);
     }
 
     @Test
@@ -116,7 +118,7 @@ class RaftConnectionsTest {
         CompletableFuture<Object> reply = call("peer");
         assertThat(reply).isNotDone();
         connections.close();
-        await().atMost(10, SECONDS).until(reply::isCompletedExceptionally);
+        awaitWakeUp().until(reply::isCompletedExceptionally);
     }
 
     @Test
@@ -183,7 +185,7 @@ class RaftConnectionsTest {
                 assertThat(send(leader, probe)).isInstanceOf(AppendEntriesResponse.class);
                 PeerConnection first = Objects.requireNonNull(leader.connection());
                 first.close(new IOException("cut"));
-                await().atMost(30, SECONDS).until(() -> leader.connection() != first);
+                awaitWakeUp().until(() -> leader.connection() != first);
                 assertThat(send(leader, probe)).isInstanceOf(AppendEntriesResponse.class);
                 assertThat(follower.members().leaderId()).isEqualTo("peer");
             }
@@ -191,12 +193,12 @@ class RaftConnectionsTest {
     }
 
     private static Message send(PeerDialer to, AppendEntriesRequest request) throws Exception {
-        await().atMost(30, SECONDS).until(() -> to.connection() != null);
+        await().until(() -> to.connection() != null);
         byte type = RaftMessages.typeNumber(request);
         return RaftMessages.decodeReply(
                 Objects.requireNonNull(to.connection())
                         .call(type, request.toByteArray(), 60_000, 0)
-                        .get(30, SECONDS));
+                        .get(WAKEUP_SECONDS, SECONDS));
     }
 
     private CompletableFuture<Object> call(String raftId) throws RemotingException {

@@ -1,6 +1,5 @@
 package registry.server.raft;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -36,9 +35,7 @@ final class TestServer implements AutoCloseable {
         try {
             JraftNode consensus = SoleVoter.start(store, config(dir, snapshotBytes), stateMachine);
             TestServer server = new TestServer(store, consensus, stateMachine);
-            await().pollInterval(Duration.ofMillis(1))
-                    .atMost(30, SECONDS)
-                    .until(consensus::isReadyLeader);
+            await().pollInterval(Duration.ofMillis(1)).until(consensus::isReadyLeader);
             return server;
         } catch (IOException | RuntimeException e) {
             store.close();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.time.Duration;
 import java.util.Map;
@@ -132,7 +133,7 @@ class BlockingQueriesTest {
                 threads.submit(() -> slow.read(ServerRequest.of(ROUTE, name)));
             }
             try {
-                assertThat(threads.submit(() -> "x")).succeedsWithin(Duration.ofMinutes(1));
+                assertThat(threads.submit(() -> "x")).succeedsWithin(WAIT_TIMEOUT);
             } finally {
                 busy.set(false);
             }
@@ -159,8 +160,8 @@ class BlockingQueriesTest {
                 });
             }
             try {
-                await().atMost(Duration.ofMinutes(1)).until(() -> started.get() == clients);
-                assertThat(threads.submit(() -> "x")).succeedsWithin(Duration.ofMinutes(1));
+                await().until(() -> started.get() == clients);
+                assertThat(threads.submit(() -> "x")).succeedsWithin(WAIT_TIMEOUT);
             } finally {
                 busy.set(false);
             }

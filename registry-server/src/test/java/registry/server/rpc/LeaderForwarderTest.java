@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -179,7 +180,7 @@ class LeaderForwarderTest {
     }
 
     private static ApiResponse reply(TestServer.Pending response) {
-        return response.orTimeout(10, TimeUnit.SECONDS).join();
+        return response.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join();
     }
 
     private TestServer.Pending sendAsync(ServerRequest request, int timeoutMillis) {
@@ -271,7 +272,7 @@ class LeaderForwarderTest {
         await().until(() -> forwardedCount() == 1);
         assertThat(blockedQuery).isNotDone();
         leader.put("a", "2");
-        assertThat(blockedQuery.orTimeout(10, TimeUnit.SECONDS).join().index())
+        assertThat(blockedQuery.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join().index())
                 .isGreaterThan(index);
     }
 
@@ -511,8 +512,8 @@ class LeaderForwarderTest {
                 CompletableFuture.supplyAsync(() -> write(forwarder, set("b", "1")));
         await().until(() -> forwardedCount() == 2);
         follower.leader = leaderAddress;
-        assertThat(pendingRead.orTimeout(10, TimeUnit.SECONDS).join().found()).isFalse();
-        assertThat(written.orTimeout(10, TimeUnit.SECONDS).join()).isTrue();
+        assertThat(pendingRead.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join().found()).isFalse();
+        assertThat(written.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join()).isTrue();
     }
 
     /** Two servers that each consider the other the leader must not forward a request in a loop. */

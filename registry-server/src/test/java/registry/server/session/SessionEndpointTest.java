@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
@@ -234,8 +235,7 @@ class SessionEndpointTest {
         for (int i = 0; i < 2; i++) {
             String member = "m" + UUID.randomUUID();
             test.members.put(member, "10.0.0.2", 0, MembershipView.State.ALIVE);
-            await().atMost(Duration.ofSeconds(10))
-                    .until(() -> !test.text("GET /v1/health/node/", member).equals("[]"));
+            awaitWakeUp().until(() -> !test.text("GET /v1/health/node/", member).equals("[]"));
         }
     }
 
@@ -249,7 +249,7 @@ class SessionEndpointTest {
         test.put("any", "command");
         assertThat(exists(a)).isTrue();
         advanceClock(Duration.ofMillis(1));
-        await().atMost(Duration.ofSeconds(5)).until(() -> !exists(a));
+        awaitWakeUp().until(() -> !exists(a));
         assertThatThrownBy(() -> test.session("renew", a))
                 .hasMessage("Session id '" + a + "' not found");
     }

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.File;
 import java.io.IOException;
@@ -92,7 +93,8 @@ class NodeStoreTest {
                                 .getProperty(
                                         store.family(NodeStore.LOCAL), "rocksdb.is-write-stopped")
                                 .equals("1"));
-                assertThat(threads.submit(() -> "runs").get(10, SECONDS)).isEqualTo("runs");
+                assertThat(threads.submit(() -> "runs").get(WAIT_SECONDS, SECONDS))
+                        .isEqualTo("runs");
             } finally {
                 store.db().continueBackgroundWork();
             }

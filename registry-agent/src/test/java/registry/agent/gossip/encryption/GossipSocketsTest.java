@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -448,6 +449,6 @@ class GossipSocketsTest {
         }
         dial(new GossipSockets(keyring(KEY_ONE)), host);
         assertThat(host.next()).as("seed %d", seed).isNotNull();
-        await().untilAsserted(() -> assertThat(host.admitted).as("seed %d", seed).isEmpty());
+        awaitWakeUp().untilAsserted(() -> assertThat(host.admitted).as("seed %d", seed).isEmpty());
     }
 }

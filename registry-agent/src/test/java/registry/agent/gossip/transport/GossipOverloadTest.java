@@ -1,6 +1,5 @@
 package registry.agent.gossip.transport;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.gossip.TestNode.LOOPBACK;
@@ -76,7 +75,7 @@ class GossipOverloadTest {
                 new GossipChannel(
                         busyConfig, busy.process(), new GossipSockets(busyConfig.keyring()), loop);
         channel.connect(GossipChannel.CLUSTER);
-        await().atMost(30, SECONDS).until(() -> processed.get() > 3);
+        await().until(() -> processed.get() > 3);
         received.clear();
     }
 
@@ -104,8 +103,7 @@ class GossipOverloadTest {
 
     @Test
     void sendsHeartbeatsDuringBacklog() {
-        await().atMost(30, SECONDS)
-                .until(() -> received.stream().filter(Kind.HEARTBEAT::equals).count() >= 2);
+        await().until(() -> received.stream().filter(Kind.HEARTBEAT::equals).count() >= 2);
         assertThat(processed).hasValueLessThan(BACKLOG_EVENTS);
     }
 
@@ -115,7 +113,7 @@ class GossipOverloadTest {
         neighborSocket.send(
                 new Datagram(Kind.PING, neighbor.process(), busy.process(), busy.process(), from),
                 new InetSocketAddress(LOOPBACK, busy.port()));
-        await().atMost(30, SECONDS).until(() -> received.contains(Kind.ACK));
+        await().until(() -> received.contains(Kind.ACK));
         assertThat(processed).hasValueLessThan(BACKLOG_EVENTS);
     }
 }

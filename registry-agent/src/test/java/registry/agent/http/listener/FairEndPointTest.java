@@ -1,6 +1,5 @@
 package registry.agent.http.listener;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -35,7 +34,7 @@ class FairEndPointTest {
             // Read one byte at a time until fill() returns 0. Input remains available, because the
             // client has sent 10,000 bytes. A result of 0 therefore means that the connection has
             // used up its time slice.
-            await().atMost(20, SECONDS).until(() -> endPoint.fill(BufferUtil.allocate(1)) == 0);
+            await().until(() -> endPoint.fill(BufferUtil.allocate(1)) == 0);
 
             endPoint.onSelected();
             assertThat(endPoint.fill(BufferUtil.allocate(1))).isEqualTo(1);

@@ -1,4 +1,4 @@
-package registry.server;
+package registry.testsupport;
 
 import java.time.Duration;
 import org.awaitility.Awaitility;
@@ -7,8 +7,8 @@ import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * A JUnit extension that speeds up Awaitility's {@code await()}. Polling uses exponential backoff
- * from 1 ms to 100 ms, instead of the default fixed interval of 100 ms.
+ * A JUnit extension that speeds up tests that use Awaitility. It replaces the fixed poll interval
+ * of 100 ms with an exponential backoff from 1 ms to 100 ms.
  */
 public final class QuickPolls implements BeforeAllCallback {
     private static final Duration INITIAL_INTERVAL = Duration.ofMillis(1);
