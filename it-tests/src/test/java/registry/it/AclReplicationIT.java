@@ -60,7 +60,7 @@ final class AclReplicationIT {
         try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
                 var secondary =
                         prepare("dc2", second, first, directory.resolve("second"), "replication")) {
-            // Skew the clocks of the two datacenters by more than the token's TTL.
+            // Skew the clocks of the two datacenters by less than the token's TTL.
             FakeWallClock.open()
                     .ifPresent(clock -> {
                         clock.setOffset(Duration.ofHours(5));
@@ -76,7 +76,7 @@ final class AclReplicationIT {
                     .isEqualTo(200);
             String token =
                     """
-                    {"SecretID": "%s", "Policies": [{"Name": "app"}], "ExpirationTTL": "30m"}\
+                    {"SecretID": "%s", "Policies": [{"Name": "app"}], "ExpirationTTL": "6h"}\
                     """
                             .formatted(APP);
             assertThat(send(primary, ROOT, "PUT", "/v1/acl/token", token).status()).isEqualTo(200);

@@ -21,7 +21,12 @@ public record ResolvedToken(
      * agent that cannot reach the servers does not learn that an expired token has been deleted.
      */
     public boolean hasExpired() {
-        return !expirationTime.isEmpty() && Instant.now().isAfter(Instant.parse(expirationTime));
+        return Instant.now().isAfter(expiresAt(expirationTime));
+    }
+
+    /** Parses an expiration time. Returns {@link Instant#MAX} for an empty string. */
+    public static Instant expiresAt(String expirationTime) {
+        return expirationTime.isEmpty() ? Instant.MAX : Instant.parse(expirationTime);
     }
 
     /** Parses and compiles the policies. This is expensive, so callers should cache the result. */

@@ -474,7 +474,7 @@ public record AclEndpoint(
                                 renderToken(
                                         request,
                                         state,
-                                        AclTables.bySecret(state, request.token()),
+                                        StateTokenResolver.authenticate(state, request.token()),
                                         true)));
     }
 

@@ -1,11 +1,13 @@
 package registry.server.acl;
 
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.api.AclGrants;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
@@ -47,8 +49,10 @@ public final class StateTokenResolver implements TokenResolver {
      */
     private record ResolutionCache(
             long index,
-            Map<String, Authorizer> callers,
+            Map<String, Caller> callers,
             Map<ResolvedToken, CompiledPolicy> rules) {}
+
+    private record Caller(Authorizer authorizer, Instant expiresAt) {}
 
     /**
      * A gossip member's claim to a node token, made by announcing the digest of the token's secret.
@@ -85,8 +89,8 @@ public final class StateTokenResolver implements TokenResolver {
                             index, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
             cache = current;
         }
-        Authorizer caller = current.callers.get(secret);
-        if (caller == null) {
+        Caller caller = current.callers.get(secret);
+        if (caller == null || Instant.now().isAfter(caller.expiresAt)) {
             AclToken token = token(state, secret);
             // Omit the accessor ID so that tokens with the same policies share their compiled
             // rules. Only the "warn" default policy needs the ID, to record which token would be
@@ -95,12 +99,22 @@ public final class StateTokenResolver implements TokenResolver {
             CompiledPolicy rules =
                     current.rules.computeIfAbsent(
                             grant(state, token, accessor, ""), ResolvedToken::rules);
-            caller = new Authorizer(token.accessorId(), rules);
+            caller = new Caller(new Authorizer(token.accessorId(), rules), ResolvedToken.expiresAt(token.expirationTime()));
             if (secret.isEmpty() || secret.equals(token.secretId())) {
                 current.callers.put(secret, caller);
             }
         }
-        return caller;
+        return caller.authorizer;
+    }
+
+    /**
+     * Returns the stored token that a secret authenticates, or null if there is none. As in Consul,
+     * the wall clock decides whether the token has expired. Cluster time, by which tokens are
+     * deleted, stops during an outage and is set back by a restore.
+     */
+    public static @Nullable AclToken authenticate(State state, String secret) {
+        AclToken token = AclTables.bySecret(state, secret);
+        return token == null || Instant.now().isAfter(ResolvedToken.expiresAt(token.expirationTime())) ? null : token;
     }
 
     /**
@@ -119,7 +133,7 @@ public final class StateTokenResolver implements TokenResolver {
         if (secret.isEmpty()) {
             return AclTables.anonymous(state);
         }
-        AclToken token = AclTables.bySecret(state, secret);
+        AclToken token = authenticate(state, secret);
         if (token == null) {
             String digest = digest(secret);
             List<Claim> claims = nodes.apply(digest);

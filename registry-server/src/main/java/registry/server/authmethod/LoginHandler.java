@@ -21,6 +21,7 @@ import registry.server.acl.AclFeature;
 import registry.server.acl.AclOp;
 import registry.server.acl.AclReplicator;
 import registry.server.acl.AclTables;
+import registry.server.acl.StateTokenResolver;
 import registry.server.dedup.DedupTable;
 import registry.server.feature.ServerContext;
 import registry.server.state.State;
@@ -81,7 +82,7 @@ final class LoginHandler {
     }
 
     ApiResponse logout(State state, ServerRequest request) throws InterruptedException {
-        AclToken token = AclTables.bySecret(state, request.token());
+        AclToken token = StateTokenResolver.authenticate(state, request.token());
         if (token == null) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
         }

@@ -1,14 +1,22 @@
 package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import registry.api.AclGrants;
+import registry.api.AclToken;
+import registry.api.ErrorTexts;
 import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.server.state.State;
+import registry.server.state.Tx;
 
 final class StateTokenResolverTest {
     @Test
@@ -34,6 +42,39 @@ final class StateTokenResolverTest {
 
         assertThat(agent(DefaultPolicy.ALLOW).allows(register)).isTrue();
         assertThat(agent(DefaultPolicy.DENY).allows(register)).isFalse();
+    }
+
+    /** After an outage or a restore, the token has not yet expired in cluster time. */
+    @Test
+    void rejectsTokenThatHasExpiredOnlyOnTheWallClock() {
+        var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
+        State expired = withToken(Instant.now().minusSeconds(1));
+
+        assertThatThrownBy(() -> tokens.resolve(expired, "secret")).hasMessage(ErrorTexts.ACL_NOT_FOUND);
+        assertThatThrownBy(() -> tokens.grant(expired, "secret")).hasMessage(ErrorTexts.ACL_NOT_FOUND);
+        assertThat(tokens.resolve(withToken(Instant.now().plusSeconds(3600)), "secret").accessor()).isEqualTo("accessor");
+    }
+
+    @Test
+    void cachedTokenExpiresWithoutAChangeOfTheState() {
+        // Start over if the token has expired before it could be cached.
+        await().untilAsserted(() -> {
+            var tokens = new StateTokenResolver("dc1", DefaultPolicy.WARN, _ -> List.of());
+            Instant expiresAt = Instant.now().plusMillis(300);
+            State state = withToken(expiresAt);
+            assertThat(tokens.resolve(state, "secret").accessor()).isEqualTo("accessor");
+
+            await().until(() -> Instant.now().isAfter(expiresAt));
+
+            assertThat(tokens.resolve(state, "secret").accessor()).isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
+        });
+    }
+
+    private static State withToken(Instant expiresAt) {
+        AclToken token = AclTables.newToken("", "", "", AclGrants.NONE, "").with("accessor", "secret", expiresAt.toString(), "");
+        var tx = new Tx(State.empty(), 1, 1);
+        var _ = new AclOp.CreateToken(token, Duration.ofDays(1).toMillis()).apply(tx);
+        return tx.after();
     }
 
     private static Authorizer agent(DefaultPolicy defaultPolicy) {

@@ -131,9 +131,13 @@ const COLUMNS = new Map([
             labelOnPhone: true,
             width: '140px',
             sortKey: token => Date.parse(token.ExpirationTime) || Number.MAX_SAFE_INTEGER,
-            cell: ({ExpirationTime}) => ExpirationTime
-                ? `In ${formatDuration(Date.parse(ExpirationTime) - Date.now())}`
-                : 'Never',
+            cell: ({ExpirationTime}) => {
+                if (!ExpirationTime) {
+                    return 'Never';
+                }
+                const remaining = Date.parse(ExpirationTime) - Date.now();
+                return remaining > 0 ? `In ${formatDuration(remaining)}` : 'Expired';
+            },
         },
     ]],
     [POLICY, [
