@@ -296,6 +296,7 @@ part_cluster() {
     await_notification '\[RESOLVED\] web '
     within 60 web2 "$site | grep web1"
     within 60 web1 'registry status && registry why web | grep "2 of 2 instances"'
+    within 60 web1 'registry kv get -keys registry-haproxy/ | grep web2'
     on_host web1 'test "$(registry members | grep -c alive)" = 5'
     on_host web1 'test "$(registry operator raft list-peers | grep -cE "leader|follower")" = 3'
     within 60 web2 'systemctl show -p StatusText registry | grep "=3 servers, 2 services"'

@@ -3944,7 +3944,7 @@ components:
           TemplateVariables:
             type: object
             properties:
-              Name: {type: string}
+              Name: {type: string, description: 'The service or node name. For `builtin/registry-haproxy`, the node on which the token may write sessions.'}
           Datacenters:
             type: array
             items: {type: string}

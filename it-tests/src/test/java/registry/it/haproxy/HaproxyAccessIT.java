@@ -2,6 +2,7 @@ package registry.it.haproxy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,27 +17,28 @@ import registry.common.client.RegistryClient;
 import registry.it.AgentProcess;
 
 /**
- * Verifies that {@code registry-haproxy} keeps the last known instances when its ACL token loses
- * read permission.
+ * Verifies that {@code registry-haproxy} keeps routing when its ACL token lacks a permission.
  */
 @ResourceLock("load")
 final class HaproxyAccessIT {
     private static final String MANAGEMENT_TOKEN = "root";
     private static final String READER_TOKEN = "aaaaaaaa-1111-2222-3333-444444444444";
+    private static final String ACCESSOR_ID = "bbbbbbbb-1111-2222-3333-444444444444";
+    private static final String NODE = "LB1.example.org";
     private static final String SERVICE_READ_RULE = "service_prefix \"\" { policy = \"read\" }";
     private static final String NODE_READ_RULE = "node_prefix \"\" { policy = \"read\" }";
 
     @TempDir private Path tempDir;
 
     @Test
-    void keepsServingWhenTokenLosesReadPermission() throws Exception {
+    void keepsServingWhenTokenLacksPermissions() throws Exception {
         AgentProcess agent =
-                AgentProcess.agent().denyByDefault("initial_management", MANAGEMENT_TOKEN).start();
+                AgentProcess.agent().with("node_name", NODE).denyByDefault("initial_management", MANAGEMENT_TOKEN).start();
         setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
         put(
                 agent,
                 "/v1/acl/token",
-                Map.of("SecretID", READER_TOKEN, "Policies", List.of(Map.of("Name", "reader"))));
+                Map.of("AccessorID", ACCESSOR_ID, "SecretID", READER_TOKEN, "Policies", List.of(Map.of("Name", "reader"))));
         try (HaproxyEnvironment site =
                         HaproxyEnvironment.start(
                                 tempDir,
@@ -57,6 +59,15 @@ final class HaproxyAccessIT {
                 HaproxyEnvironment.await(
                         () -> !site.report().contains("token lacks read permission"));
             }
+
+            // The log says which node the token needs, and adding it is enough.
+            assertThat(site.logs()).contains(
+                    "'%s' lacks permission 'session:write' on \"%s\"".formatted(ACCESSOR_ID, NODE),
+                    "-append-templated-policy=builtin/registry-haproxy -var=name:NODE");
+            var template = Map.of("TemplateName", "builtin/registry-haproxy", "TemplateVariables", Map.of("Name", NODE));
+            put(agent, "/v1/acl/token/" + ACCESSOR_ID, Map.of("TemplatedPolicies", List.of(template)));
+            String reports = "/v1/kv/registry-haproxy/" + NODE + "/?keys";
+            await().until(() -> agent.client().get(reports, Duration.ofSeconds(10)).isOk());
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
         }
     }

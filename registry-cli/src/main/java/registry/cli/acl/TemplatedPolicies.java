@@ -48,9 +48,7 @@ public final class TemplatedPolicies {
                     String schema = template.path("Schema").asText();
                     terminal.println("Name:            " + template.path("TemplateName").asText());
                     terminal.println("Description:     " + template.path("Description").asText());
-                    terminal.println(
-                            "Input variables:"
-                                    + (schema.isEmpty() ? " None" : "\n\tName: String - Required"));
+                    terminal.println("Input variables:" + variables(schema));
                     if (flags.isOn("meta")) {
                         terminal.println(
                                 (schema.isEmpty() ? "" : "Schema:\n" + schema + "\n\n")
@@ -58,6 +56,14 @@ public final class TemplatedPolicies {
                                         + template.path("Template").asText());
                     }
                 });
+    }
+
+    private static String variables(String schema) {
+        if (schema.isEmpty()) {
+            return " None";
+        }
+        boolean isOptional = Json.tree(schema.getBytes(StandardCharsets.UTF_8)).path("required").isEmpty();
+        return "\n\tName: String - " + (isOptional ? "Optional" : "Required");
     }
 
     public static void preview(Flags flags, Terminal terminal, AgentConnection agent)
@@ -101,18 +107,20 @@ public final class TemplatedPolicies {
 
     private static List<ObjectNode> of(Flags flags, String nameFlag, String fileFlag)
             throws IOException {
-        String variable = "";
+        var names = new ArrayList<String>();
         for (String text : flags.all("var")) {
-            String[] parts = text.split(":", -1);
+            String[] parts = text.split(":", 2);
             if (parts.length != 2 || !parts[0].equalsIgnoreCase("name")) {
                 throw new CommandException(
                         "Malformed -var argument: \"%s\", expected name:VALUE".formatted(text));
             }
-            variable = parts[1];
+            names.add(parts[1]);
         }
         var policies = new ArrayList<ObjectNode>();
         for (String template : flags.all(nameFlag)) {
-            policies.add(policy(template, variable));
+            for (String name : names.isEmpty() ? List.of("") : names) {
+                policies.add(policy(template, name));
+            }
         }
         if (!flags.get(fileFlag).isEmpty()) {
             policies.addAll(inFile(flags.get(fileFlag)));

@@ -72,8 +72,13 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
     public String toString() {
         return resource.isNamed()
                 ? "%s%s %s { policy = \"%s\" }"
-                        .formatted(resource, prefix ? PREFIX : "", TextNode.valueOf(name), access)
+                        .formatted(resource, prefix ? PREFIX : "", quotedName(), access)
                 : "%s = \"%s\"".formatted(resource, access);
+    }
+
+    /** Quotes the name for HCL, in which an interpolation would hide the closing quote. */
+    private String quotedName() {
+        return TextNode.valueOf(name).toString().replace("${", "\\u0024{");
     }
 
     private record Reader(List<Rule> rules, Consumer<String> unknown) {

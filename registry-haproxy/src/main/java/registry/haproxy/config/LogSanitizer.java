@@ -14,8 +14,13 @@ public final class LogSanitizer {
      * printable ASCII written as Java escapes. Truncated text is followed by its original length.
      */
     public static String of(String text) {
+        return of(text, MAX_LENGTH);
+    }
+
+    /** Like {@link #of(String)}, but truncates the text to {@code maxLength} characters. */
+    public static String of(String text, int maxLength) {
         var out = new StringBuilder();
-        for (int i = 0; i < text.length() && i < MAX_LENGTH; i++) {
+        for (int i = 0; i < text.length() && i < maxLength; i++) {
             char c = text.charAt(i);
             switch (c) {
                 case '\n' -> out.append("\\n");
@@ -31,7 +36,7 @@ public final class LogSanitizer {
                 }
             }
         }
-        if (text.length() > MAX_LENGTH) {
+        if (text.length() > maxLength) {
             out.append("… (").append(text.length()).append(" characters)");
         }
         return out.toString();

@@ -8,6 +8,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Supplier;
@@ -40,6 +41,14 @@ public final class ReportPublisher implements AutoCloseable {
 
     /** How often an unchanged report is written again to refresh its timestamp. */
     private static final long REFRESH_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
+
+    /** Long enough for a denial, which ends with the node name. */
+    private static final int MAX_ERROR_LENGTH = 500;
+
+    private static final String PERMISSION_HINT =
+            " hint=\"routing is not affected; add the agent's node to the token: registry "
+                    + "acl token update -id ACCESSOR_ID "
+                    + "-append-templated-policy=builtin/registry-haproxy -var=name:NODE\"";
 
     private static final int MAX_SERVICES = 500;
     private static final int MAX_DIFFERENCES = 20;
@@ -77,7 +86,7 @@ public final class ReportPublisher implements AutoCloseable {
 
     private byte[] written = {};
     private long publishedAt;
-    private boolean failing;
+    private List<String> loggedErrors = List.of();
 
     /**
      * Creates a publisher. Call {@link #start} to start it.
@@ -112,20 +121,24 @@ public final class ReportPublisher implements AutoCloseable {
     }
 
     private boolean publish(long now) throws InterruptedException {
-        String error = "no agents are configured";
+        List<String> errors = new ArrayList<>();
         for (RegistryClient agent : agents.get()) {
             try {
                 publish(agent, now);
-                failing = false;
+                loggedErrors = List.of();
                 return true;
             } catch (IOException | UncheckedIOException e) {
-                error = agent.agent() + ": " + e.getMessage();
+                String hint = e instanceof DeniedException ? PERMISSION_HINT : "";
+                String error = LogSanitizer.of(agent.agent() + ": " + e.getMessage(), MAX_ERROR_LENGTH);
+                errors.add('"' + error + '"' + hint);
             }
         }
-        if (!failing) {
-            log.warn("failed to publish status report: error=\"{}\"", LogSanitizer.of(error));
-            failing = true;
+        for (String error : errors) {
+            if (!loggedErrors.contains(error)) {
+                log.warn("failed to publish status report: error={}", error);
+            }
         }
+        loggedErrors = errors;
         return false;
     }
 
@@ -223,9 +236,16 @@ public final class ReportPublisher implements AutoCloseable {
         RegistryClient.Response response = agent.put(path, body, REQUEST_TIMEOUT);
         if (!response.isOk()) {
             session = response.status() == 404 ? "" : session;
-            throw new IOException("status " + response.status() + ": " + response.text().strip());
+            String error = "status " + response.status() + ": " + response.text().strip();
+            throw response.status() == 403 ? new DeniedException(error) : new IOException(error);
         }
         return response.body();
+    }
+
+    private static final class DeniedException extends IOException {
+        DeniedException(String message) {
+            super(message);
+        }
     }
 
     /** The reason why no more reports will follow. */

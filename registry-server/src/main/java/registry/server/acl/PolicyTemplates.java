@@ -28,6 +28,12 @@ public final class PolicyTemplates {
     private static final String SERVICE = "builtin/service";
     private static final String NODE = "builtin/node";
 
+    /**
+     * The template for registry-haproxy. Its variable is any node name. Without one, the template
+     * grants no session, so that a policy can grant them for a prefix of node names instead.
+     */
+    private static final String HAPROXY = "builtin/registry-haproxy";
+
     /** The pattern for the name in a service identity, a node identity or a templated policy. */
     private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9\\-_]{0,254}[a-z0-9])?");
 
@@ -35,12 +41,6 @@ public final class PolicyTemplates {
             Map.of(
                     "builtin/dns",
                     List.of(NODES, SERVICES, wildcardRule(Resource.QUERY, AccessLevel.READ)),
-                    "builtin/registry-haproxy",
-                    List.of(
-                            NODES,
-                            SERVICES,
-                            haproxyReports(AccessLevel.WRITE),
-                            wildcardRule(Resource.SESSION, AccessLevel.WRITE)),
                     "builtin/notifications",
                     List.of(NODES, SERVICES, haproxyReports(AccessLevel.READ)),
                     "builtin/nomad-server",
@@ -69,9 +69,10 @@ public final class PolicyTemplates {
     public static SortedMap<String, Template> all() {
         var all = new TreeMap<String, Template>();
         FIXED_TEMPLATES.keySet().forEach(name -> all.put(name, template(name, "", "")));
-        String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}}}";
-        for (String name : List.of(SERVICE, NODE)) {
-            all.put(name, template(name, schema, "{{.Name}}"));
+        String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}},\"required\":[%s]}";
+        for (String name : List.of(SERVICE, NODE, HAPROXY)) {
+            String required = name.equals(HAPROXY) ? "" : "\"Name\"";
+            all.put(name, template(name, schema.formatted(required), "{{.Name}}"));
         }
         return all;
     }
@@ -82,7 +83,7 @@ public final class PolicyTemplates {
                     case SERVICE -> "register a service and discover others";
                     case NODE -> "register a node";
                     case "builtin/dns" -> "answer DNS queries";
-                    case "builtin/registry-haproxy" -> "run registry-haproxy";
+                    case HAPROXY -> "run registry-haproxy with the agent on the named node";
                     case "builtin/notifications" -> "read the health summary";
                     case "builtin/nomad-server" -> "run a Nomad server";
                     default -> "run a Nomad client";
@@ -162,7 +163,7 @@ public final class PolicyTemplates {
             String template = policy.templateName();
             if (template.equals(SERVICE) || template.equals(NODE)) {
                 requireName("Templated policy", "name", name(policy));
-            } else if (!FIXED_TEMPLATES.containsKey(template)) {
+            } else if (!template.equals(HAPROXY) && !FIXED_TEMPLATES.containsKey(template)) {
                 throw ApiException.rejected(
                         "templated policy: no such template \"" + template + '"');
             }
@@ -213,6 +214,9 @@ public final class PolicyTemplates {
                                     SERVICES,
                                     NODES);
                     case NODE -> Stream.of(writeRule(Resource.NODE, name), SERVICES);
+                    case HAPROXY -> Stream.concat(
+                            Stream.of(NODES, SERVICES, haproxyReports(AccessLevel.WRITE)),
+                            name.isEmpty() ? Stream.empty() : Stream.of(writeRule(Resource.SESSION, name)));
                     default -> FIXED_TEMPLATES.getOrDefault(template, List.of()).stream();
                 };
         return rules.map(Rule::toString).collect(Collectors.joining("\n"));

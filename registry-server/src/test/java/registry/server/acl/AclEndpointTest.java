@@ -17,6 +17,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletionException;
+import java.util.Random;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AutoClose;
@@ -385,6 +387,36 @@ final class AclEndpointTest {
                 .hasMessageContaining("invalid name");
         assertThatThrownBy(() -> write(route, "builtin/x", Map.of()))
                 .hasMessageContaining("no such template");
+    }
+
+    @Test
+    void haproxyTemplateGrantsSessionsOnlyOnTheNamedNode() {
+        List<String> parts = List.of("lb", "LB1", ".", ":", " ", "\"", "\\", "${", "$", "{", "}", "\n", "#", "é", "*", "%s");
+        var random = new Random(1);
+        for (int i = 0; i < 60; i++) {
+            String node = random.ints(1 + random.nextInt(6), 0, parts.size()).mapToObj(parts::get).collect(Collectors.joining());
+
+            CompiledPolicy rules = haproxyRules(node);
+
+            assertThat(Stream.of(node, node + "x", "db1", ""))
+                    .filteredOn(name -> rules.allows(Permission.write(Resource.SESSION, name)))
+                    .containsExactly(node);
+        }
+    }
+
+    @Test
+    void haproxyTemplateWithoutNameGrantsRoutingButNoSession() {
+        CompiledPolicy rules = haproxyRules("");
+
+        assertThat(rules.allows(Permission.read(Resource.SERVICE, "web"))).isTrue();
+        assertThat(rules.allows(Permission.read(Resource.NODE, "db1"))).isTrue();
+        assertThat(rules.allows(Permission.write(Resource.KEY, "registry-haproxy/lb1/x"))).isTrue();
+        assertThat(rules.grantsAnyWithPrefix(Permission.write(Resource.SESSION, ""))).isFalse();
+    }
+
+    private CompiledPolicy haproxyRules(String node) {
+        var policy = new AclGrants.TemplatedPolicy("builtin/registry-haproxy", new AclGrants.Variables(node), List.of());
+        return rules(create(token("", new AclGrants(List.of(), List.of(), List.of(), List.of(policy)))));
     }
 
     private List<String> descriptions(String... parameters) {

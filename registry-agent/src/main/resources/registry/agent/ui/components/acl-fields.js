@@ -156,6 +156,7 @@ const NodeIdentityRow = ({draft, update}) => html`
 
 function TemplatedPolicyRow({draft, update}) {
     const templates = query(TEMPLATES).data ?? {[draft.TemplateName]: {}};
+    const schema = JSON.parse(templates[draft.TemplateName]?.Schema || 'null');
     const select = event =>
         update({TemplateName: event.target.value, TemplateVariables: undefined});
     return html`
@@ -165,9 +166,10 @@ function TemplatedPolicyRow({draft, update}) {
                     html`<option key=${name} value=${name}>${name}</option>`)}
             </select>
         <//>
-        ${Boolean(templates[draft.TemplateName]?.Schema) && html`
+        ${schema && html`
             <${Field} label="Name">
-                <${TextInput} name="variable" required value=${draft.TemplateVariables?.Name}
+                <${TextInput} name="variable" required=${schema.required.includes('Name')}
+                    value=${draft.TemplateVariables?.Name}
                     onChange=${Name => update({TemplateVariables: {Name}})}/>
             <//>`}
         <${DatacentersField} draft=${draft} update=${update}/>`;
