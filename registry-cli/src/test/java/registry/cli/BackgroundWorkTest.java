@@ -54,6 +54,9 @@ class BackgroundWorkTest {
                     "GossipUdp",
                     "KeyringManager",
                     "Transport",
+                    // The output of commands, which may be endless
+                    "DockerCheck",
+                    "OutputTail",
                     // The threads that JRaft needs
                     "JraftNode",
                     "JraftOptions",
@@ -85,7 +88,6 @@ class BackgroundWorkTest {
                     "HttpCheckClient",
                     "LockCommand",
                     "LockSession",
-                    "OutputTail",
                     "TcpDialer",
                     "WatchRunner",
                     // Connections
@@ -101,6 +103,7 @@ class BackgroundWorkTest {
     /** The classes that use a {@link Clock} but also wait or measure time on their own threads. */
     private static final Set<String> SYSTEM_TIME_USERS =
             Set.of(
+                    "CheckSocket",
                     "Loop",
                     "SystemClock",
                     "GossipEventLoop",

@@ -99,7 +99,8 @@ class ConsulCommandsTest {
             value = {
                 "token create -templated-policy builtin/service -var name:web | " + WEB,
                 "token create -templated-policy builtin/service -var name:web -var name:a:b | "
-                        + WEB + ",{'TemplateName':'builtin/service','TemplateVariables':{'Name':'a:b'}}",
+                        + WEB
+                        + ",{'TemplateName':'builtin/service','TemplateVariables':{'Name':'a:b'}}",
                 "role create -name r -templated-policy builtin/dns | " + DNS,
                 "token update -id ID -append-templated-policy builtin/service -var name:web | "
                         + WEB

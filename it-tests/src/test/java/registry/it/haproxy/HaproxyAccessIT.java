@@ -16,9 +16,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.it.AgentProcess;
 
-/**
- * Verifies that {@code registry-haproxy} keeps routing when its ACL token lacks a permission.
- */
+/** Verifies that {@code registry-haproxy} keeps routing when its ACL token lacks a permission. */
 @ResourceLock("load")
 final class HaproxyAccessIT {
     private static final String MANAGEMENT_TOKEN = "root";
@@ -33,12 +31,21 @@ final class HaproxyAccessIT {
     @Test
     void keepsServingWhenTokenLacksPermissions() throws Exception {
         AgentProcess agent =
-                AgentProcess.agent().with("node_name", NODE).denyByDefault("initial_management", MANAGEMENT_TOKEN).start();
+                AgentProcess.agent()
+                        .with("node_name", NODE)
+                        .denyByDefault("initial_management", MANAGEMENT_TOKEN)
+                        .start();
         setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
         put(
                 agent,
                 "/v1/acl/token",
-                Map.of("AccessorID", ACCESSOR_ID, "SecretID", READER_TOKEN, "Policies", List.of(Map.of("Name", "reader"))));
+                Map.of(
+                        "AccessorID",
+                        ACCESSOR_ID,
+                        "SecretID",
+                        READER_TOKEN,
+                        "Policies",
+                        List.of(Map.of("Name", "reader"))));
         try (HaproxyEnvironment site =
                         HaproxyEnvironment.start(
                                 tempDir,
@@ -61,11 +68,21 @@ final class HaproxyAccessIT {
             }
 
             // The log says which node the token needs, and adding it is enough.
-            assertThat(site.logs()).contains(
-                    "'%s' lacks permission 'session:write' on \"%s\"".formatted(ACCESSOR_ID, NODE),
-                    "-append-templated-policy=builtin/registry-haproxy -var=name:NODE");
-            var template = Map.of("TemplateName", "builtin/registry-haproxy", "TemplateVariables", Map.of("Name", NODE));
-            put(agent, "/v1/acl/token/" + ACCESSOR_ID, Map.of("TemplatedPolicies", List.of(template)));
+            assertThat(site.logs())
+                    .contains(
+                            "'%s' lacks permission 'session:write' on \"%s\""
+                                    .formatted(ACCESSOR_ID, NODE),
+                            "-append-templated-policy=builtin/registry-haproxy -var=name:NODE");
+            var template =
+                    Map.of(
+                            "TemplateName",
+                            "builtin/registry-haproxy",
+                            "TemplateVariables",
+                            Map.of("Name", NODE));
+            put(
+                    agent,
+                    "/v1/acl/token/" + ACCESSOR_ID,
+                    Map.of("TemplatedPolicies", List.of(template)));
             String reports = "/v1/kv/registry-haproxy/" + NODE + "/?keys";
             await().until(() -> agent.client().get(reports, Duration.ofSeconds(10)).isOk());
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();

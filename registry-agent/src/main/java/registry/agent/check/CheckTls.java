@@ -3,7 +3,6 @@ package registry.agent.check;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.List;
 import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLParameters;
@@ -38,12 +37,10 @@ public final class CheckTls {
     }
 
     /**
-     * Performs a TLS handshake on a connected socket and returns the TLS socket. The timeout
-     * applies to each read separately. The caller must close both {@code plain} and the returned
-     * socket.
+     * Performs a TLS handshake on a socket from {@link TcpDialer} and returns the TLS socket. The
+     * caller must close both {@code plain} and the returned socket.
      */
-    static Socket wrap(
-            Socket plain, String host, Options options, Duration timeout, String... protocols)
+    static Socket wrap(Socket plain, String host, Options options, String... protocols)
             throws IOException {
         String name = options.serverName.isEmpty() ? host : options.serverName;
         SSLSocket socket = options.tls.wrap(plain, name);
@@ -53,7 +50,6 @@ public final class CheckTls {
             parameters.setServerNames(List.of(new ServerName(name)));
         }
         socket.setSSLParameters(parameters);
-        socket.setSoTimeout(Math.clamp(timeout.toMillis(), 1, Integer.MAX_VALUE));
         socket.startHandshake();
         return socket;
     }

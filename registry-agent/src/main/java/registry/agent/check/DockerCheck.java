@@ -9,6 +9,10 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
@@ -38,8 +42,27 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
         return run(context, ENGINE);
     }
 
+    /**
+     * Runs the command on a platform thread, so that endless output cannot occupy a carrier thread.
+     * The timeout covers all requests together.
+     */
     CheckResult run(Context context, URI engine) throws InterruptedException {
         var output = new OutputTail(context.maxBytes());
+        var exec = new FutureTask<>(() -> exec(context, engine, output));
+        Thread.ofPlatform().name("command-output").daemon().start(exec);
+        try {
+            return exec.get(context.timeout().toNanos(), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            return ScriptCheck.timedOut(context.timeout(), output, context.maxBytes());
+        } catch (ExecutionException e) {
+            throw new IllegalStateException(e.getCause());
+        } finally {
+            exec.cancel(true);
+        }
+    }
+
+    private CheckResult exec(Context context, URI engine, OutputTail output)
+            throws InterruptedException {
         Map<String, String> json = Map.of("Content-Type", "application/json");
         try (var docker = RegistryClient.shortLived(engine, json, ClientTls.DEFAULT)) {
             String container = "/containers/" + PercentEncoding.path(dockerContainerId);

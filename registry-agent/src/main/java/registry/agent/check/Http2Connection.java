@@ -8,7 +8,6 @@ import java.io.InterruptedIOException;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -58,13 +57,11 @@ final class Http2Connection implements AutoCloseable {
     record Response(int status, HttpFields headers, byte[] body, HttpFields trailers) {}
 
     private final Socket socket;
-    private final long deadline;
     private final Generator generator = new Generator(ByteBufferPool.NON_POOLING, false, 0);
     private final Parser parser = new Parser(ByteBufferPool.NON_POOLING, MAX_CONTENT_BYTES);
 
-    private Http2Connection(Socket socket, long deadline) {
+    private Http2Connection(Socket socket) {
         this.socket = socket;
-        this.deadline = deadline;
         generator.getHpackEncoder().setTableCapacity(0);
     }
 
@@ -74,14 +71,11 @@ final class Http2Connection implements AutoCloseable {
      */
     static Http2Connection connect(String address, boolean useTls, Check.Context context)
             throws IOException, InterruptedException {
-        Duration timeout = context.timeout();
-        long deadline = System.nanoTime() + timeout.toNanos();
         HostPort to = HostPort.parse(address, -1);
-        Socket plain = TcpDialer.connect(to.host(), to.port(), timeout);
+        Socket plain = TcpDialer.connect(to.host(), to.port(), context.timeout());
         try {
             return new Http2Connection(
-                    useTls ? CheckTls.wrap(plain, to.host(), context.tls(), timeout, "h2") : plain,
-                    deadline);
+                    useTls ? CheckTls.wrap(plain, to.host(), context.tls(), "h2") : plain);
         } catch (IOException e) {
             plain.close();
             throw e;
@@ -129,7 +123,7 @@ final class Http2Connection implements AutoCloseable {
             frames.addAll(List.of(request));
             send(frames);
             byte[] buffer = new byte[2048];
-            InputStream in = new DeadlineInputStream(socket, deadline);
+            InputStream in = socket.getInputStream();
             while (!result.isDone()) {
                 int count = in.read(buffer);
                 if (count < 0) {

@@ -85,14 +85,10 @@ public record HttpCheckClient(
                         proxy == null
                                 ? TcpDialer.connect(host, url.port(), remainingTime())
                                 : connect(proxy, host, secure);
-                Socket socket =
-                        secure
-                                ? CheckTls.wrap(plain, host, tls, remainingTime(), "http/1.1")
-                                : plain) {
-            // Write on another thread, because socket writes have no timeout and the server may
-            // not be reading.
+                Socket socket = secure ? CheckTls.wrap(plain, host, tls, "http/1.1") : plain) {
+            // Write on another thread, because the server may respond without reading the request.
             Thread.startVirtualThread(() -> send(socket, request));
-            var in = new BufferedInputStream(new DeadlineInputStream(socket, deadline), 2048);
+            var in = new BufferedInputStream(socket.getInputStream(), 2048);
             return readResponse(in);
         } catch (SocketTimeoutException e) {
             throw new IOException(
@@ -126,7 +122,7 @@ public record HttpCheckClient(
         try {
             if (socks) {
                 Socks5.connect(
-                        new DeadlineInputStream(socket, deadline),
+                        socket.getInputStream(),
                         socket.getOutputStream(),
                         proxy.userInfo(),
                         host,
@@ -145,7 +141,7 @@ public record HttpCheckClient(
         var request = new Http1RequestEncoder("CONNECT", server).add("Host", server);
         request.add("Proxy-Authorization", proxy.authorization());
         socket.getOutputStream().write(request.toBytes());
-        var response = Http1Response.readBrief(new DeadlineInputStream(socket, deadline));
+        var response = Http1Response.readBrief(socket.getInputStream());
         if (response.code() != 200) {
             throw new IOException("proxy: " + response.status());
         }
@@ -208,8 +204,7 @@ public record HttpCheckClient(
         if (!method.equals("HEAD") && code != 204 && code != 304) {
             boolean gzip =
                     requestsGzip() && response.header("Content-Encoding").equalsIgnoreCase("gzip");
-            try (InputStream content =
-                    gzip ? new GZIPInputStream(response.body()) : response.body()) {
+            try (InputStream content = gzip ? new GzipBody(response.body()) : response.body()) {
                 byte[] buffer = new byte[2048];
                 for (int n = content.read(buffer);
                         n >= 0;
@@ -222,5 +217,30 @@ public record HttpCheckClient(
             }
         }
         return new Response(code, response.status(), response.header("Location"), output.text());
+    }
+
+    /**
+     * A gzip decoder whose {@code read} returns 0 between two gzip members. The JDK's decoder calls
+     * itself there, so a series of empty members would overflow the stack.
+     */
+    private static final class GzipBody extends GZIPInputStream {
+        private boolean isReading;
+
+        GzipBody(InputStream in) throws IOException {
+            super(in);
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            if (isReading) {
+                return 0;
+            }
+            isReading = true;
+            try {
+                return super.read(bytes, offset, length);
+            } finally {
+                isReading = false;
+            }
+        }
     }
 }

@@ -25,11 +25,14 @@ public final class OutputTail {
     }
 
     /**
-     * Starts and returns a virtual thread that reads the stream to its end. For a pipe, the thread
-     * keeps running until every process that can write to the pipe has closed it.
+     * Starts and returns a thread that reads the stream to its end. For a pipe, the thread keeps
+     * running until every process that can write to the pipe has closed it. It is a platform
+     * thread, because a virtual thread would keep its carrier while it reads a pipe.
      */
     public Thread read(InputStream in) {
-        return Thread.ofVirtual()
+        return Thread.ofPlatform()
+                .name("command-output")
+                .daemon()
                 .start(() -> {
                     byte[] buffer = new byte[4096];
                     try (in) {
@@ -43,6 +46,9 @@ public final class OutputTail {
     }
 
     synchronized void write(byte[] bytes, int length) {
+        if (length == 0) {
+            return;
+        }
         byte[] all = ByteArrays.of(last, Arrays.copyOf(bytes, length));
         last = Arrays.copyOfRange(all, Math.max(0, all.length - limit), all.length);
         total += length;

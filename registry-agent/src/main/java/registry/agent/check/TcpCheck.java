@@ -17,7 +17,7 @@ record TcpCheck(String tcp, boolean tcpUseTls) implements Check {
             try (Socket plain =
                     TcpDialer.connect(target.host(), target.port(), context.timeout())) {
                 if (tcpUseTls) {
-                    CheckTls.wrap(plain, target.host(), context.tls(), context.timeout()).close();
+                    CheckTls.wrap(plain, target.host(), context.tls()).close();
                 }
             }
             return CheckResult.passing(

@@ -80,7 +80,10 @@ final class TcpDialer {
         return ScopedValue.where(RESTRICTED, true).call(() -> check.run(context));
     }
 
-    /** Resolves the host name and tries its addresses until one of them accepts the connection. */
+    /**
+     * Resolves the host name and tries its addresses until one of them accepts the connection. The
+     * timeout also covers all later use of the connection, which is a {@link CheckSocket}.
+     */
     static Socket connect(String host, int port, Duration timeout)
             throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -98,7 +101,7 @@ final class TcpDialer {
     static Socket connect(List<InetAddress> addresses, int port, long deadline)
             throws IOException, InterruptedException {
         if (addresses.size() == 1) {
-            return dial(new Socket(), addresses.getFirst(), port, deadline);
+            return dial(new CheckSocket(deadline), addresses.getFirst(), port);
         }
         var attempts = new ExecutorCompletionService<Socket>(Thread::startVirtualThread);
         List<Socket> sockets = new ArrayList<>();
@@ -107,9 +110,9 @@ final class TcpDialer {
             while (failures.size() < addresses.size()) {
                 if (sockets.size() < addresses.size()) {
                     InetAddress address = addresses.get(sockets.size());
-                    var socket = new Socket();
+                    var socket = new CheckSocket(deadline);
                     sockets.add(socket);
-                    attempts.submit(() -> dial(socket, address, port, deadline));
+                    attempts.submit(() -> dial(socket, address, port));
                 }
                 Future<Socket> finished =
                         attempts.poll(FALLBACK_DELAY.toNanos(), TimeUnit.NANOSECONDS);
@@ -128,13 +131,10 @@ final class TcpDialer {
         }
     }
 
-    private static Socket dial(Socket socket, InetAddress address, int port, long deadline)
+    private static Socket dial(CheckSocket socket, InetAddress address, int port)
             throws IOException {
-        long timeoutMillis = (deadline - System.nanoTime()) / 1_000_000;
         try {
-            socket.connect(
-                    new InetSocketAddress(address, port),
-                    Math.clamp(timeoutMillis, 1, Integer.MAX_VALUE));
+            socket.connect(new InetSocketAddress(address, port));
             return socket;
         } catch (IOException e) {
             socket.close();

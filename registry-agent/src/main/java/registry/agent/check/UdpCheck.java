@@ -16,13 +16,15 @@ record UdpCheck(String udp) implements Check {
     @Override
     public CheckResult run(Context context) throws InterruptedException {
         var success = CheckResult.passing("UDP connect " + udp + ": Success");
+        long deadline = System.nanoTime() + context.timeout().toNanos();
         try (var socket = new DatagramSocket()) {
             HostPort to = HostPort.parse(udp, "udp", -1);
             var target =
                     new InetSocketAddress(
                             TcpDialer.resolve("udp", to.host(), context.timeout())[0], to.port());
             socket.connect(target);
-            socket.setSoTimeout(Math.clamp(context.timeout().toMillis(), 1, Integer.MAX_VALUE));
+            socket.setSoTimeout(
+                    Math.clamp((deadline - System.nanoTime()) / 1_000_000, 1, Integer.MAX_VALUE));
             // The payload is one byte long, because an empty datagram would not be sent on this
             // connected socket.
             socket.send(new DatagramPacket(new byte[1], 1));

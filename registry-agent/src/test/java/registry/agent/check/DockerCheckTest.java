@@ -8,9 +8,13 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -87,6 +91,27 @@ class DockerCheckTest {
         assertThat(run("up")).isEqualTo(CheckResult.warning("memory full"));
         exit = 126;
         assertThat(run("up")).isEqualTo(CheckResult.critical("memory full"));
+    }
+
+    @Test
+    void timesOutWhenTheResponseNeverCompletes() throws Exception {
+        try (var slow = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            Thread.startVirtualThread(
+                    new FutureTask<>(() -> {
+                        try (Socket socket = slow.accept()) {
+                            while (!slow.isClosed()) {
+                                socket.getOutputStream().write('H');
+                                LockSupport.parkNanos(Duration.ofMillis(50).toNanos());
+                            }
+                            return true;
+                        }
+                    }));
+            var context = Checks.context(null, Duration.ofMillis(300), 4096);
+            var uri = URI.create("http://127.0.0.1:" + slow.getLocalPort());
+
+            assertThat(new DockerCheck("up", "").run(context, uri))
+                    .isEqualTo(CheckResult.critical("Timed out (300ms) running check"));
+        }
     }
 
     @Test

@@ -62,7 +62,8 @@ public final class TemplatedPolicies {
         if (schema.isEmpty()) {
             return " None";
         }
-        boolean isOptional = Json.tree(schema.getBytes(StandardCharsets.UTF_8)).path("required").isEmpty();
+        boolean isOptional =
+                Json.tree(schema.getBytes(StandardCharsets.UTF_8)).path("required").isEmpty();
         return "\n\tName: String - " + (isOptional ? "Optional" : "Required");
     }
 

@@ -129,7 +129,8 @@ public final class ReportPublisher implements AutoCloseable {
                 return true;
             } catch (IOException | UncheckedIOException e) {
                 String hint = e instanceof DeniedException ? PERMISSION_HINT : "";
-                String error = LogSanitizer.of(agent.agent() + ": " + e.getMessage(), MAX_ERROR_LENGTH);
+                String error =
+                        LogSanitizer.of(agent.agent() + ": " + e.getMessage(), MAX_ERROR_LENGTH);
                 errors.add('"' + error + '"' + hint);
             }
         }

@@ -69,7 +69,8 @@ public final class PolicyTemplates {
     public static SortedMap<String, Template> all() {
         var all = new TreeMap<String, Template>();
         FIXED_TEMPLATES.keySet().forEach(name -> all.put(name, template(name, "", "")));
-        String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}},\"required\":[%s]}";
+        String schema =
+                "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}},\"required\":[%s]}";
         for (String name : List.of(SERVICE, NODE, HAPROXY)) {
             String required = name.equals(HAPROXY) ? "" : "\"Name\"";
             all.put(name, template(name, schema.formatted(required), "{{.Name}}"));
@@ -214,9 +215,12 @@ public final class PolicyTemplates {
                                     SERVICES,
                                     NODES);
                     case NODE -> Stream.of(writeRule(Resource.NODE, name), SERVICES);
-                    case HAPROXY -> Stream.concat(
-                            Stream.of(NODES, SERVICES, haproxyReports(AccessLevel.WRITE)),
-                            name.isEmpty() ? Stream.empty() : Stream.of(writeRule(Resource.SESSION, name)));
+                    case HAPROXY ->
+                            Stream.concat(
+                                    Stream.of(NODES, SERVICES, haproxyReports(AccessLevel.WRITE)),
+                                    name.isEmpty()
+                                            ? Stream.empty()
+                                            : Stream.of(writeRule(Resource.SESSION, name)));
                     default -> FIXED_TEMPLATES.getOrDefault(template, List.of()).stream();
                 };
         return rules.map(Rule::toString).collect(Collectors.joining("\n"));

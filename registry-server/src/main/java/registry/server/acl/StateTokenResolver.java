@@ -48,9 +48,7 @@ public final class StateTokenResolver implements TokenResolver {
      *     same policies share one instance
      */
     private record ResolutionCache(
-            long index,
-            Map<String, Caller> callers,
-            Map<ResolvedToken, CompiledPolicy> rules) {}
+            long index, Map<String, Caller> callers, Map<ResolvedToken, CompiledPolicy> rules) {}
 
     private record Caller(Authorizer authorizer, Instant expiresAt) {}
 
@@ -99,7 +97,10 @@ public final class StateTokenResolver implements TokenResolver {
             CompiledPolicy rules =
                     current.rules.computeIfAbsent(
                             grant(state, token, accessor, ""), ResolvedToken::rules);
-            caller = new Caller(new Authorizer(token.accessorId(), rules), ResolvedToken.expiresAt(token.expirationTime()));
+            caller =
+                    new Caller(
+                            new Authorizer(token.accessorId(), rules),
+                            ResolvedToken.expiresAt(token.expirationTime()));
             if (secret.isEmpty() || secret.equals(token.secretId())) {
                 current.callers.put(secret, caller);
             }
@@ -114,7 +115,10 @@ public final class StateTokenResolver implements TokenResolver {
      */
     public static @Nullable AclToken authenticate(State state, String secret) {
         AclToken token = AclTables.bySecret(state, secret);
-        return token == null || Instant.now().isAfter(ResolvedToken.expiresAt(token.expirationTime())) ? null : token;
+        return token == null
+                        || Instant.now().isAfter(ResolvedToken.expiresAt(token.expirationTime()))
+                ? null
+                : token;
     }
 
     /**

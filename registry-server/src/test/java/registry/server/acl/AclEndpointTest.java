@@ -15,9 +15,9 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.CompletionException;
-import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -391,10 +391,16 @@ final class AclEndpointTest {
 
     @Test
     void haproxyTemplateGrantsSessionsOnlyOnTheNamedNode() {
-        List<String> parts = List.of("lb", "LB1", ".", ":", " ", "\"", "\\", "${", "$", "{", "}", "\n", "#", "é", "*", "%s");
+        List<String> parts =
+                List.of(
+                        "lb", "LB1", ".", ":", " ", "\"", "\\", "${", "$", "{", "}", "\n", "#", "é",
+                        "*", "%s");
         var random = new Random(1);
         for (int i = 0; i < 60; i++) {
-            String node = random.ints(1 + random.nextInt(6), 0, parts.size()).mapToObj(parts::get).collect(Collectors.joining());
+            String node =
+                    random.ints(1 + random.nextInt(6), 0, parts.size())
+                            .mapToObj(parts::get)
+                            .collect(Collectors.joining());
 
             CompiledPolicy rules = haproxyRules(node);
 
@@ -415,8 +421,11 @@ final class AclEndpointTest {
     }
 
     private CompiledPolicy haproxyRules(String node) {
-        var policy = new AclGrants.TemplatedPolicy("builtin/registry-haproxy", new AclGrants.Variables(node), List.of());
-        return rules(create(token("", new AclGrants(List.of(), List.of(), List.of(), List.of(policy)))));
+        var policy =
+                new AclGrants.TemplatedPolicy(
+                        "builtin/registry-haproxy", new AclGrants.Variables(node), List.of());
+        return rules(
+                create(token("", new AclGrants(List.of(), List.of(), List.of(), List.of(policy)))));
     }
 
     private List<String> descriptions(String... parameters) {

@@ -50,9 +50,12 @@ final class StateTokenResolverTest {
         var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
         State expired = withToken(Instant.now().minusSeconds(1));
 
-        assertThatThrownBy(() -> tokens.resolve(expired, "secret")).hasMessage(ErrorTexts.ACL_NOT_FOUND);
-        assertThatThrownBy(() -> tokens.grant(expired, "secret")).hasMessage(ErrorTexts.ACL_NOT_FOUND);
-        assertThat(tokens.resolve(withToken(Instant.now().plusSeconds(3600)), "secret").accessor()).isEqualTo("accessor");
+        assertThatThrownBy(() -> tokens.resolve(expired, "secret"))
+                .hasMessage(ErrorTexts.ACL_NOT_FOUND);
+        assertThatThrownBy(() -> tokens.grant(expired, "secret"))
+                .hasMessage(ErrorTexts.ACL_NOT_FOUND);
+        assertThat(tokens.resolve(withToken(Instant.now().plusSeconds(3600)), "secret").accessor())
+                .isEqualTo("accessor");
     }
 
     @Test
@@ -66,12 +69,15 @@ final class StateTokenResolverTest {
 
             await().until(() -> Instant.now().isAfter(expiresAt));
 
-            assertThat(tokens.resolve(state, "secret").accessor()).isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
+            assertThat(tokens.resolve(state, "secret").accessor())
+                    .isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
         });
     }
 
     private static State withToken(Instant expiresAt) {
-        AclToken token = AclTables.newToken("", "", "", AclGrants.NONE, "").with("accessor", "secret", expiresAt.toString(), "");
+        AclToken token =
+                AclTables.newToken("", "", "", AclGrants.NONE, "")
+                        .with("accessor", "secret", expiresAt.toString(), "");
         var tx = new Tx(State.empty(), 1, 1);
         var _ = new AclOp.CreateToken(token, Duration.ofDays(1).toMillis()).apply(tx);
         return tx.after();
