@@ -4570,8 +4570,8 @@ components:
         ID: {type: string, description: 'An opaque ID that is unique in the summary. It stays the same while the problem lasts, even if the kind or the state changes.'}
         Kind:
           type: string
-          enum: [no_leader, server_unavailable, server_waiting, repeated_elections, foreign_servers, foreign_clients, certificate_expiry, acl_replication, acl_mismatch, checks_failing, requests_failing, instances_unreachable, no_instances, registration_failed, node_unreachable, node_left, node_maintenance, node_check, agent_warning, haproxy_stopped, haproxy_not_reporting, haproxy_error, haproxy_no_instance, haproxy_certificate, haproxy_out_of_sync]
-          description: Kind of the problem.
+          enum: [no_leader, server_unavailable, server_waiting, repeated_elections, foreign_servers, foreign_clients, certificate_expiry, acl_replication, acl_mismatch, checks_failing, requests_failing, instances_unreachable, no_instances, registration_failed, node_unreachable, node_left, node_maintenance, node_check, agent_warning, haproxy_stopped, haproxy_not_reporting, haproxy_error, haproxy_no_instance, haproxy_certificate, haproxy_check_failing, haproxy_out_of_sync]
+          description: Kind of the problem. Later versions may add kinds, so display an unknown one by its state and title.
         Subject:
           type: string
           enum: [servers, service, haproxy, node]
@@ -4656,6 +4656,10 @@ components:
         Output:
           type: string
           description: First line of the check's output, truncated to 256 characters. For maintenance mode and for the state of a service, the field contains the reason instead.
+        Code:
+          type: string
+          enum: [removed_with_node, removed_while_critical, never_passed, dismissed, expired, failures_dismissed]
+          description: The reason for the removal of an instance or for the state of a service. Omitted if none of these reasons applies.
     CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:
       type: object

@@ -1,6 +1,11 @@
 package registry.api;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonValue;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.LowercaseEnums;
 import registry.api.json.Strings;
 
 /**
@@ -22,6 +27,7 @@ import registry.api.json.Strings;
  * @param to the new status, or an empty string if the check or instance was removed
  * @param output the first line of the check's output, the reason for maintenance, or the Raft term
  *     of an election
+ * @param code the reason in a form on which decisions can depend, or null
  */
 public record HealthChange(
         String id,
@@ -33,7 +39,36 @@ public record HealthChange(
         String serviceName,
         String from,
         String to,
-        String output) {
+        String output,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Code code) {
+    /** The reasons for a removal of an instance or a change of a service's state. */
+    public enum Code {
+        /** The instance was removed together with its node. */
+        REMOVED_WITH_NODE,
+        /** The instance was deregistered while one of its own checks was critical. */
+        REMOVED_WHILE_CRITICAL,
+        /** The service is down, but has not served yet. */
+        NEVER_PASSED,
+        /** An operator has dismissed the disappearance of the service. */
+        DISMISSED,
+        /** The disappearance of the service is too old to be reported. */
+        EXPIRED,
+        /** An operator has dismissed the requests that failed until the time of the entry. */
+        FAILURES_DISMISSED,
+        /** A code that only a newer version knows. */
+        OTHER;
+
+        @JsonCreator
+        public static Code of(String value) {
+            return LowercaseEnums.parse(value, OTHER);
+        }
+
+        @JsonValue
+        public String jsonValue() {
+            return LowercaseEnums.format(this);
+        }
+    }
+
     /** The {@code checkId} of an entry that records the election of {@code node} as Raft leader. */
     public static final String LEADER_ELECTION = "_leader_election";
 
@@ -49,9 +84,6 @@ public record HealthChange(
      * is not a problem. A service that has always been healthy has no such entries.
      */
     public static final String SERVICE_STATE = "_service_state";
-
-    /** The {@code output} of the entry for an instance that was removed together with its node. */
-    public static final String REMOVED_WITH_NODE = "removed with its node";
 
     /** The error for an attempt to register a check with a reserved ID. */
     public static final String RESERVED_ID_ERROR =

@@ -1,14 +1,18 @@
 package registry.api;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.time.Instant;
 import java.util.List;
-import java.util.Locale;
+import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import registry.api.json.LowercaseEnums;
 
 /**
  * The response of {@code GET /v1/health/summary}: the overall health of the cluster and its current
- * problems.
+ * problems. When it is read, an enum value that only a newer version knows becomes {@code OTHER} or
+ * {@code UNKNOWN}.
  *
  * @param state the state of the most severe problem. If there is no problem, the state is {@code
  *     HEALTHY}, or {@code UNKNOWN} if ACLs hid some of the data.
@@ -35,6 +39,30 @@ public record HealthSummary(
         List<Problem> problems,
         List<ServiceState> serviceStates,
         List<ServerState> serverStates) {
+    public HealthSummary {
+        state = Objects.requireNonNullElse(state, State.UNKNOWN);
+    }
+
+    /** Returns the summary of a cluster about which only this problem is known. */
+    public static HealthSummary withoutLeader(Problem problem) {
+        return new HealthSummary(
+                problem.state(),
+                problem.title(),
+                false,
+                true,
+                0,
+                null,
+                List.of(problem),
+                List.of(),
+                List.of());
+    }
+
+    /** Returns the entry of a service in {@link #serviceStates}. The name is case-insensitive. */
+    public Optional<ServiceState> serviceState(String name) {
+        return serviceStates.stream()
+                .filter(each -> each.name().equalsIgnoreCase(name))
+                .findFirst();
+    }
 
     public HealthSummary withServerStates(List<ServerState> servers) {
         return new HealthSummary(
@@ -98,9 +126,14 @@ public record HealthSummary(
             return compareTo(other) < 0;
         }
 
+        @JsonCreator
+        public static State of(String value) {
+            return LowercaseEnums.parse(value, UNKNOWN);
+        }
+
         @JsonValue
         public String jsonValue() {
-            return name().toLowerCase(Locale.ROOT);
+            return LowercaseEnums.format(this);
         }
     }
 
@@ -109,11 +142,17 @@ public record HealthSummary(
         SERVERS,
         SERVICE,
         HAPROXY,
-        NODE;
+        NODE,
+        OTHER;
+
+        @JsonCreator
+        public static Subject of(String value) {
+            return LowercaseEnums.parse(value, OTHER);
+        }
 
         @JsonValue
         public String jsonValue() {
-            return name().toLowerCase(Locale.ROOT);
+            return LowercaseEnums.format(this);
         }
     }
 
@@ -143,7 +182,9 @@ public record HealthSummary(
         HAPROXY_ERROR(Subject.HAPROXY),
         HAPROXY_NO_INSTANCE(Subject.HAPROXY),
         HAPROXY_CERTIFICATE(Subject.HAPROXY),
-        HAPROXY_OUT_OF_SYNC(Subject.HAPROXY);
+        HAPROXY_CHECK_FAILING(Subject.HAPROXY),
+        HAPROXY_OUT_OF_SYNC(Subject.HAPROXY),
+        OTHER(Subject.OTHER);
 
         private final Subject subject;
 
@@ -163,9 +204,14 @@ public record HealthSummary(
             };
         }
 
+        @JsonCreator
+        public static Kind of(String value) {
+            return LowercaseEnums.parse(value, OTHER);
+        }
+
         @JsonValue
         public String jsonValue() {
-            return name().toLowerCase(Locale.ROOT);
+            return LowercaseEnums.format(this);
         }
     }
 
@@ -197,6 +243,12 @@ public record HealthSummary(
             List<String> services,
             List<Cause> causes,
             List<Symptom> symptoms) {
+        public Problem {
+            kind = Objects.requireNonNullElse(kind, Kind.OTHER);
+            subject = Objects.requireNonNullElse(subject, Subject.OTHER);
+            state = Objects.requireNonNullElse(state, State.UNKNOWN);
+        }
+
         /**
          * Returns a risk without advice, start time, services or causes. Its ID consists of the
          * subject and the name, or is the kind if the name is empty.
@@ -284,6 +336,10 @@ public record HealthSummary(
      * @param outage whether clients are affected
      */
     public record Symptom(Subject subject, String name, String part, boolean outage) {
+        public Symptom {
+            subject = Objects.requireNonNullElse(subject, Subject.OTHER);
+        }
+
         public static Symptom outage(Subject subject, String name) {
             return new Symptom(subject, name, "", true);
         }
@@ -320,6 +376,10 @@ public record HealthSummary(
             int instances,
             List<Cause> causes) {
         public static final int MAX_CAUSES = 5;
+
+        public ServiceState {
+            state = Objects.requireNonNullElse(state, State.UNKNOWN);
+        }
     }
 
     /**

@@ -1,10 +1,10 @@
 package registry.simulation;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Random;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import registry.api.HaproxyReport;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
@@ -20,8 +20,8 @@ final class Balancer {
 
     private final Site site;
     private SimulatedController controller;
-    private ObjectNode report = Json.mapper().createObjectNode();
-    private ObjectNode published;
+    private HaproxyReport report = SimulatedController.EMPTY_REPORT;
+    private HaproxyReport published;
     private int publishedAt;
     private String session;
 
@@ -107,12 +107,8 @@ final class Balancer {
     private void write(KvWrite.Verb verb, boolean isStopped) {
         published = report;
         publishedAt = site.now();
-        byte[] value =
-                Json.write(
-                        report.deepCopy()
-                                .put("node", host.name)
-                                .put("stopped", isStopped)
-                                .put("reportedAt", site.clock.now().toString()));
+        HaproxyReport stamped = report.publishedBy(host.name, site.clock.now());
+        byte[] value = Json.write(isStopped ? stamped.asFinal(true) : stamped);
         site.leader.propose(
                 new KvOp.Write(
                         new KvWrite(

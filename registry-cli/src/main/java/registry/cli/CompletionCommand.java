@@ -6,6 +6,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Problem;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.kv.KvCommands;
@@ -151,11 +153,13 @@ final class CompletionCommand {
     }
 
     private Stream<String> dismissibleProblemIds() {
-        return query("/v1/health/summary", new UrlQuery())
-                .path("Problems")
-                .valueStream()
-                .filter(problem -> problem.path("Dismissible").asBoolean())
-                .map(problem -> problem.path("ID").asText());
+        JsonNode response = query("/v1/health/summary", new UrlQuery());
+        if (!response.isObject()) {
+            return Stream.of();
+        }
+        return Json.mapper().convertValue(response, HealthSummary.class).problems().stream()
+                .filter(Problem::dismissible)
+                .map(Problem::id);
     }
 
     private Stream<String> localServiceIds() {

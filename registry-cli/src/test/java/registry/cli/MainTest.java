@@ -236,8 +236,8 @@ class MainTest {
                         "GET /v1/health/history?check=disk&node=n2",
                         200,
                         """
-                        [{"Time":"T2","Node":"n2","From":"passing","To":"","Output":""},
-                         {"Time":"T1","Node":"n2","From":"","To":"passing","Output":"fine"}]\
+                        [{"Time":"2026-01-02T10:00:02.000Z","Node":"n2","From":"passing","To":"","Output":""},
+                         {"Time":"2026-01-02T10:00:01.000Z","Node":"n2","From":"","To":"passing","Output":"fine"}]\
                         """);
         check(
                 line.run("checks", "history", "x"),
@@ -248,9 +248,9 @@ class MainTest {
                 line.run("checks", "history", "-node=n2", "disk"),
                 0,
                 """
-                Time  Node  From     To       Output
-                T1    n2    -        passing  fine
-                T2    n2    passing  -
+                Time                      Node  From     To       Output
+                2026-01-02T10:00:01.000Z  n2    -        passing  fine
+                2026-01-02T10:00:02.000Z  n2    passing  -
                 """,
                 "");
     }

@@ -39,8 +39,8 @@ class OutputTest {
     private static String summary(String state, boolean hasLeader) {
         return """
         {"State":"down","Message":"1 problem","Leader":%s,"Complete":true,"Problems":[
-         {"Subject":"service","Name":"db","State":"down","Title":"db is down","Services":["db"]},
-         {"Subject":"service","Name":"web","State":"%s","Title":"web is %2$s","Services":["web"]}],
+         {"Kind":"checks_failing","Subject":"service","Name":"db","State":"down","Title":"db is down","Services":["db"]},
+         {"Kind":"checks_failing","Subject":"service","Name":"web","State":"%s","Title":"web is %2$s","Services":["web"]}],
          "ServiceStates":[{"Name":"web","State":"%2$s","Title":"web is %2$s"}]}
         """
                 .formatted(hasLeader, state);
@@ -86,6 +86,26 @@ class OutputTest {
         assertThat(deregistered.code()).as("not down, because status is healthy").isEqualTo(3);
         line.on(WEB_SUMMARY, 200, noProblems.formatted(false));
         assertThat(line.run("why", "web").code()).as("filtered by ACLs").isEqualTo(3);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"down, 2", "degraded, 1", "melting, 3"})
+    void showsProblemOfNewerAgentWithItsSeverity(String state, int code) {
+        line.on(
+                "GET /v1/health/summary",
+                200,
+                """
+                {"State":"%s","Message":"on fire","Leader":true,"Problems":[{"Kind":"fire","Subject":"rack",
+                 "State":"%1$s","Title":"on fire","Heat":9,"Symptoms":[{"Subject":"rack"}]}]}
+                """
+                        .formatted(state));
+
+        var result = line.run("status");
+
+        assertThat(result.out()).isEqualTo("on fire\n");
+        assertThat(result.code()).isEqualTo(code);
+        assertThat(json(code, "status", "-format=json").at("/Problems/0/Kind").asText())
+                .isEqualTo("fire");
     }
 
     @Test

@@ -15,6 +15,7 @@ import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.json.Json;
 import registry.common.systemd.SystemdNotifier;
 import registry.common.task.Clock;
 import registry.haproxy.catalog.CatalogWatches;
@@ -179,7 +180,7 @@ final class HaproxyController implements AutoCloseable {
 
     /** Returns the latest status report. */
     JsonNode report() {
-        return board.latest();
+        return Json.mapper().valueToTree(board.latest());
     }
 
     /** Blocks until the controller has failed and must exit. */

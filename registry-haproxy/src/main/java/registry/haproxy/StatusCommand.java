@@ -1,8 +1,13 @@
 package registry.haproxy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Difference;
+import registry.api.HaproxyReport.Server;
+import registry.api.HaproxyReport.ServerState;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
 import registry.haproxy.config.ControllerConfig;
@@ -26,14 +31,14 @@ final class StatusCommand {
 
     static int run(Flags flags) throws IOException {
         ControllerConfig config = HaproxyMain.readConfig(flags);
-        JsonNode report = StatusBoard.read(config.dataDir());
-        long pid = report.path("pid").asLong();
+        HaproxyReport report = StatusBoard.read(config.dataDir()).orElse(null);
+        long pid = report == null ? 0 : report.pid();
         boolean isRunning =
                 pid != 0 && ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false);
         printLine(
                 "registry-haproxy: %s reloads=%s",
-                isRunning ? "pid=" + pid : "not running", report.path("reloads").asLong());
-        boolean ok = report.has("services") && !report.hasNonNull("problem");
+                isRunning ? "pid=" + pid : "not running", report == null ? 0 : report.reloads());
+        boolean ok = true;
         Path socket = config.haproxy().socket();
         try (RuntimeApi.Session session =
                 WorkerApi.of(socket, config.haproxy().masterSocket()).connect()) {
@@ -42,25 +47,25 @@ final class StatusCommand {
             printLine("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));
             ok = false;
         }
-        if (report.hasNonNull("problem")) {
-            printLine(
-                    "problem: %s since=%s", text(report, "problem"), text(report, "problemSince"));
-        } else if (report.hasNonNull("lastError")) {
-            printLine(
-                    "last error: %s at=%s", text(report, "lastError"), text(report, "lastErrorAt"));
-        }
-        report.path("unpublishedServices")
-                .forEach(item -> printLine("not published: %s", item.asText()));
-        report.path("expiringCertificates")
-                .properties()
-                .forEach(certificate ->
-                        printLine(
-                                "certificate: %s expires=%s",
-                                certificate.getKey(), certificate.getValue().asText()));
-        for (JsonNode service : report.path("services")) {
-            ok &= printService(service);
-        }
+        ok &= report != null && printReport(report);
         return ok ? 0 : HaproxyMain.EXIT_FAILURE;
+    }
+
+    /** Prints the report and returns whether it is acceptable. */
+    private static boolean printReport(HaproxyReport report) {
+        if (report.problem() != null) {
+            printLine("problem: %s since=%s", report.problem(), report.problemSince());
+        } else if (report.lastError() != null) {
+            printLine("last error: %s at=%s", report.lastError(), report.lastErrorAt());
+        }
+        report.unpublishedServices().forEach(item -> printLine("not published: %s", item));
+        report.expiringCertificates()
+                .forEach((file, expiry) -> printLine("certificate: %s expires=%s", file, expiry));
+        boolean ok = report.problem() == null;
+        for (Backend backend : report.services()) {
+            ok &= printService(backend);
+        }
+        return ok;
     }
 
     /**
@@ -68,50 +73,45 @@ final class StatusCommand {
      * acceptable if the service's backend has missing or extra servers, or if the controller
      * skipped all of the service's instances.
      */
-    private static boolean printService(JsonNode row) {
+    private static boolean printService(Backend backend) {
         printLine(
                 "service %s: instances=%s up=%s down=%s drained=%s skipped=%s%s",
-                text(row, "key"),
-                text(row, "instances"),
-                text(row, "up"),
-                text(row, "down"),
-                text(row, "drained"),
-                text(row, "skipped"),
-                row.path("stale").asBoolean() ? " stale (serving the last known instances)" : "");
-        for (JsonNode server : row.path("servers")) {
+                backend.key(),
+                backend.instances(),
+                backend.up(),
+                backend.down(),
+                backend.drained(),
+                backend.skipped(),
+                backend.stale() ? " stale (serving the last known instances)" : "");
+        for (Server server : backend.servers()) {
             printLine(
                     "  %s %s %s %s weight=%s",
-                    text(server, "name"),
-                    text(server, "address"),
-                    text(server, "instance"),
-                    text(server, "state"),
-                    text(server, "weight"));
+                    server.name(),
+                    server.address(),
+                    server.instance(),
+                    server.state().jsonValue(),
+                    server.weight());
         }
-        if (row.hasNonNull("error")) {
-            printLine("  query error: %s", text(row, "error"));
+        if (backend.error() != null) {
+            printLine("  query error: %s", backend.error());
         }
-        row.path("unresolvedHosts")
-                .forEach(host -> printLine("  failed to resolve host name: %s", host.asText()));
+        backend.unresolvedHosts()
+                .forEach(host -> printLine("  failed to resolve host name: %s", host));
         // Report a failure if every instance was skipped. In that case, the service has registered
         // instances, but HAProxy has no server for it.
-        boolean ok = row.path("instances").asInt() > 0 || row.path("skipped").asInt() == 0;
-        for (JsonNode item : row.path("differences")) {
-            String state = text(item, "state");
-            if (!state.equals("down")) {
+        boolean ok = backend.instances() > 0 || backend.skipped() == 0;
+        for (Difference item : backend.differences()) {
+            if (item.state() != ServerState.DOWN) {
                 printLine(
                         "  %s %s %s %s",
-                        state, text(item, "server"), text(item, "address"), text(item, "reason"));
+                        item.state().jsonValue(), item.server(), item.address(), item.reason());
+                ok &= item.state() == ServerState.SKIPPED;
             }
-            ok &= state.equals("down") || state.equals("skipped");
         }
         return ok;
     }
 
-    private static void printLine(String format, Object... values) {
+    private static void printLine(String format, @Nullable Object... values) {
         System.out.printf(format + "%n", values);
-    }
-
-    private static String text(JsonNode node, String name) {
-        return node.path(name).asText();
     }
 }

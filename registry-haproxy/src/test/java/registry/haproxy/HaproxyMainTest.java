@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.status.StatusBoard;
@@ -247,7 +249,7 @@ class HaproxyMainTest {
             Files.writeString(hosts, "");
             await().until(() -> Files.readString(log).contains("last_addresses=[127.0.0.6]"));
             await().until(() ->
-                    StatusBoard.read(directory.resolve("data"))
+                    savedReport()
                             .at("/services/1/unresolvedHosts/0")
                             .asText()
                             .equals("db.example"));
@@ -265,6 +267,10 @@ class HaproxyMainTest {
             process.destroy();
             process.waitFor(WAIT_SECONDS, SECONDS);
         }
+    }
+
+    private JsonNode savedReport() throws IOException {
+        return Json.mapper().valueToTree(StatusBoard.read(directory.resolve("data")).orElse(null));
     }
 
     private void awaitOnlyServer(String backend, String endpoint) {
@@ -288,12 +294,8 @@ class HaproxyMainTest {
             registry.remove("web", "w1");
 
             await().until(() ->
-                    StatusBoard.read(directory.resolve("data")).at("/services/0/differences").size()
-                                    == 1
-                            && StatusBoard.read(directory.resolve("data"))
-                                            .at("/services/0/instances")
-                                            .asInt()
-                                    == 0);
+                    savedReport().at("/services/0/differences").size() == 1
+                            && savedReport().at("/services/0/instances").asInt() == 0);
             assertThat(execute("status")).isEqualTo(1);
         }
     }

@@ -36,6 +36,7 @@ import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
+import registry.api.HaproxyReport;
 import registry.api.KvWrite;
 import registry.api.PreparedQuery;
 import registry.api.Session;
@@ -427,10 +428,7 @@ class ExtremeValuesTest {
      */
     private void writeHaproxyReport() throws Exception {
         json.setExtremeRate(json.pick(EXTREME_RATES));
-        String report =
-                json.object(
-                        Class.forName("registry.server.health.summary.HaproxyReport"),
-                        RecordComponent::getName);
+        String report = json.object(HaproxyReport.class, RecordComponent::getName);
         var write =
                 new KvWrite(
                         KvWrite.Verb.SET, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, null);

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -37,7 +38,7 @@ public record HealthNotification(
             String title,
             String detail,
             String advice,
-            @Nullable String since) {
+            @Nullable Instant since) {
         private String text(String suffix) {
             String label =
                     switch (to) {

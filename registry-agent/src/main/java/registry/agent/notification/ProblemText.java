@@ -1,21 +1,26 @@
 package registry.agent.notification;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthCheck;
+import registry.api.HealthSummary.Advice;
+import registry.api.HealthSummary.Cause;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
 import registry.api.json.Strings;
 
 /**
  * The description of a problem in a notification. It contains neither markup nor the output of
  * checks and of HAProxy, which may hold secrets.
  */
-record ProblemText(String title, String detail, String advice, @Nullable String since) {
+record ProblemText(String title, String detail, String advice, @Nullable Instant since) {
     private static final int MAX_FIELD_LENGTH = 1000;
 
     /** Markup and mentions in Slack, Mattermost, Discord and HTML, and the start of a link. */
@@ -25,6 +30,9 @@ record ProblemText(String title, String detail, String advice, @Nullable String 
 
     private static final Pattern CONTROL = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
     private static final int FULLWIDTH_OFFSET = 0xFEE0;
+
+    private static final Set<Kind> KINDS_WITH_RAW_OUTPUT =
+            Set.of(Kind.HAPROXY_ERROR, Kind.HAPROXY_STOPPED, Kind.OTHER);
 
     private static final Pattern HTTP_STATUS = Pattern.compile("HTTP \\S+ \\S+: ([1-5]\\d\\d) ");
 
@@ -57,53 +65,43 @@ record ProblemText(String title, String detail, String advice, @Nullable String 
         return Map.entry(cause, Pattern.compile(regex, Pattern.CASE_INSENSITIVE));
     }
 
-    /** Describes an entry of the summary's {@code Problems}. */
-    static ProblemText of(JsonNode problem) {
+    static ProblemText of(Problem problem) {
+        // The title of a node's problem already says that it is unreachable or in maintenance.
         Stream<String> checks =
-                problem.path("Causes")
-                        .valueStream()
-                        // The title of a node's problem already says that it is unreachable or in
-                        // maintenance.
-                        .filter(check ->
-                                !problem.path("Kind")
-                                        .asText()
-                                        .matches("node_(unreachable|maintenance)"))
-                        .map(check ->
-                                "On " + check.path("Node").asText() + ": " + checkCause(check));
+                problem.kind() == Kind.NODE_UNREACHABLE || problem.kind() == Kind.NODE_MAINTENANCE
+                        ? Stream.of()
+                        : problem.causes().stream()
+                                .map(check -> "On " + check.node() + ": " + checkCause(check));
         return new ProblemText(
-                lines(Stream.of(problem.path("Title").asText())),
+                lines(Stream.of(problem.title())),
                 lines(Stream.concat(detail(problem), checks)),
-                lines(problem.path("Advice").valueStream().map(ProblemText::adviceLine)),
-                problem.path("Since").textValue());
+                lines(problem.advice().stream().map(ProblemText::adviceLine)),
+                problem.since());
     }
 
-    private static Stream<String> detail(JsonNode problem) {
-        String detail = problem.path("Detail").asText();
-        if (!problem.path("Kind").asText().matches("haproxy_(error|stopped)")) {
-            return Stream.of(detail);
+    private static Stream<String> detail(Problem problem) {
+        // HAProxy's errors can quote its configuration, and so might the detail of an unknown kind.
+        if (!KINDS_WITH_RAW_OUTPUT.contains(problem.kind())) {
+            return Stream.of(problem.detail());
         }
-        // HAProxy's errors can quote its configuration.
-        List<String> services =
-                problem.path("Services").valueStream().map(JsonNode::asText).toList();
+        List<String> services = problem.services();
         return Stream.of(
-                cause(detail, ""),
+                cause(problem.detail(), ""),
                 services.isEmpty() ? "" : "Affected services: " + String.join(", ", services));
     }
 
-    private static String checkCause(JsonNode check) {
-        String id = check.path("CheckID").asText();
+    private static String checkCause(Cause check) {
+        String id = check.checkId();
         if (id.equals(HealthCheck.SERF_HEALTH)) {
             return "node unreachable";
         } else if (id.equals(HealthCheck.NODE_MAINTENANCE)
                 || id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
             return "in maintenance";
         }
-        boolean isWarning = check.path("Status").asText().equals(HealthCheck.WARNING);
+        boolean isWarning = check.status().equals(HealthCheck.WARNING);
         return cause(
-                check.path("Output").asText(),
-                "check \""
-                        + check.path("Name").asText()
-                        + (isWarning ? "\" reports a warning" : "\" failed"));
+                check.output(),
+                "check \"" + check.name() + (isWarning ? "\" reports a warning" : "\" failed"));
     }
 
     private static String cause(String output, String fallback) {
@@ -120,9 +118,9 @@ record ProblemText(String title, String detail, String advice, @Nullable String 
     }
 
     /** Omits a command that escaping would change, because its shell quoting could break. */
-    private static String adviceLine(JsonNode advice) {
-        String command = advice.path("Command").asText();
-        return advice.path("Text").asText()
+    private static String adviceLine(Advice advice) {
+        String command = advice.command();
+        return advice.text()
                 + (command.isEmpty() || !escape(command).equals(command) ? "" : ": " + command);
     }
 

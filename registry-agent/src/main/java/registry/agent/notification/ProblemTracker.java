@@ -1,9 +1,9 @@
 package registry.agent.notification;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -18,6 +18,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.agent.notification.HealthNotification.Change;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
@@ -54,14 +57,6 @@ public final class ProblemTracker {
 
     private static final Symptom NO_LEADER = Symptom.outage(Subject.SERVERS, "");
 
-    private record Problem(JsonNode json, List<Symptom> symptoms) {
-        boolean affectsAny(Set<String> services) {
-            return json.path("Services")
-                    .valueStream()
-                    .anyMatch(each -> services.contains(each.asText().toLowerCase(Locale.ROOT)));
-        }
-    }
-
     /**
      * A problem that the handler knows, in the form in which it is stored across restarts.
      *
@@ -73,7 +68,7 @@ public final class ProblemTracker {
             String id,
             State state,
             String title,
-            @Nullable String since,
+            @Nullable Instant since,
             List<Symptom> announced,
             Set<Symptom> symptoms) {
         Incident {
@@ -114,21 +109,16 @@ public final class ProblemTracker {
     }
 
     /** Records the result of a poll. */
-    public void observe(JsonNode summary, long nowNanos) {
+    public void observe(HealthSummary summary, long nowNanos) {
         now = nowNanos;
         Set<Symptom> ended = new HashSet<>(currentSymptoms());
         problems.clear();
-        boolean hasLeader = summary.path("Leader").asBoolean();
-        for (JsonNode problem : summary.path("Problems")) {
+        boolean hasLeader = summary.leader();
+        for (Problem problem : summary.problems()) {
             if (hasLeader) {
-                List<Symptom> symptoms =
-                        problem.path("Symptoms")
-                                .valueStream()
-                                .map(each -> Json.mapper().convertValue(each, Symptom.class))
-                                .toList();
-                problems.put(problem.path("ID").asText(), new Problem(problem, symptoms));
-            } else if (problem.path("Kind").asText().equals("no_leader")) {
-                problems.put(CLUSTER_ID, new Problem(problem, List.of(NO_LEADER)));
+                problems.put(problem.id(), problem);
+            } else if (problem.kind() == Kind.NO_LEADER) {
+                problems.put(CLUSTER_ID, problem.withSymptoms(List.of(NO_LEADER)));
             }
         }
         if (!hasLeader) {
@@ -243,9 +233,9 @@ public final class ProblemTracker {
             // A risk waits for an unconfirmed outage, so that the two cause only one message.
             if (unreported.stream().anyMatch(each -> each.outage() == isOutage && hasLasted(each))
                     || unreported.stream().anyMatch(this::isRecentNodeFailure)
-                            && problem.affectsAny(newlyDown)) {
+                            && affectsAny(problem, newlyDown)) {
                 Incident known = incidents.get(id);
-                ProblemText text = ProblemText.of(problem.json());
+                ProblemText text = ProblemText.of(problem);
                 changes.add(
                         new Change(
                                 id,
@@ -269,6 +259,11 @@ public final class ProblemTracker {
                 .sorted(Comparator.comparing(Change::to))
                 .limit(MAX_CHANGES)
                 .toList();
+    }
+
+    private static boolean affectsAny(Problem problem, Set<String> services) {
+        return problem.services().stream()
+                .anyMatch(each -> services.contains(each.toLowerCase(Locale.ROOT)));
     }
 
     private static Optional<Change> end(Incident incident, Inventory inventory)

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -12,6 +11,8 @@ import registry.agent.config.WatchDefinition;
 import registry.agent.notification.HealthNotification;
 import registry.agent.notification.HealthNotification.Change;
 import registry.agent.notification.ProblemTracker;
+import registry.api.HaproxyReport;
+import registry.api.HealthSummary;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
@@ -42,7 +43,7 @@ public final class HealthWatch {
 
     /** The source of the health summary. */
     interface Source {
-        JsonNode summary() throws IOException, InterruptedException;
+        HealthSummary summary() throws IOException, InterruptedException;
     }
 
     /** The datacenter that is watched. */
@@ -99,12 +100,19 @@ public final class HealthWatch {
         String datacenter = definition.parameters().path("datacenter").asText("");
         return new Target(
                 datacenter.isEmpty() ? localDatacenter : datacenter,
-                () -> plan.result(agent.get(plan.target(), REQUEST_TIMEOUT)),
+                () -> parse(plan.result(agent.get(plan.target(), REQUEST_TIMEOUT))),
                 symptom -> {
+                    if (symptom.subject() == Subject.OTHER) {
+                        return true;
+                    }
                     var response =
                             agent.get(registrationPath(symptom, datacenter), REQUEST_TIMEOUT);
                     return response.status() / 100 != 4 && !plan.result(response).isEmpty();
                 });
+    }
+
+    private static HealthSummary parse(JsonNode response) throws IOException {
+        return Json.mapper().treeToValue(response, HealthSummary.class);
     }
 
     private static String registrationPath(Symptom symptom, String datacenter) {
@@ -115,8 +123,10 @@ public final class HealthWatch {
         String path =
                 switch (symptom.subject()) {
                     case SERVICE -> UrlQuery.path("/v1/catalog/service/", symptom.name());
-                    case NODE, SERVERS -> UrlQuery.path("/v1/catalog/node/", symptom.name());
-                    case HAPROXY -> UrlQuery.path("/v1/kv/registry-haproxy/", symptom.name() + "/");
+                    case NODE, SERVERS, OTHER -> UrlQuery.path("/v1/catalog/node/", symptom.name());
+                    case HAPROXY ->
+                            UrlQuery.path(
+                                    "/v1/kv/" + HaproxyReport.KV_PREFIX, symptom.name() + "/");
                 };
         return path + query.encoded();
     }
@@ -126,7 +136,7 @@ public final class HealthWatch {
      */
     public void runOnce() throws IOException, InterruptedException {
         var tracker = new ProblemTracker(Duration.ZERO, Duration.ZERO, null, 0);
-        JsonNode summary = target.source().summary();
+        HealthSummary summary = target.source().summary();
         tracker.observe(summary, 0);
         deliver(summary, tracker.due(target.inventory()));
     }
@@ -139,7 +149,7 @@ public final class HealthWatch {
      * @param save the callback that persists the state when it changes
      */
     public void run(@Nullable String saved, Consumer<String> save) throws InterruptedException {
-        JsonNode summary = poll();
+        HealthSummary summary = poll();
         long now = clock.nanos();
         var tracker = new ProblemTracker(OUTAGE_DELAY, riskDelay, saved, now);
         boolean isNew = saved == null;
@@ -175,18 +185,16 @@ public final class HealthWatch {
         }
     }
 
-    private boolean deliver(JsonNode summary, List<Change> changes)
+    private boolean deliver(HealthSummary summary, List<Change> changes)
             throws IOException, InterruptedException {
-        var notification =
-                HealthNotification.of(
-                        target.datacenter(), summary.path("Message").asText(), changes);
+        var notification = HealthNotification.of(target.datacenter(), summary.message(), changes);
         return handler.handle(0, Json.mapper().valueToTree(notification));
     }
 
     /** Returns the summary. A failed query becomes a summary without a leader. */
-    private JsonNode poll() throws InterruptedException {
+    private HealthSummary poll() throws InterruptedException {
         try {
-            JsonNode summary = target.source().summary();
+            HealthSummary summary = target.source().summary();
             hasPollFailed = false;
             return summary;
         } catch (IOException e) {
@@ -199,8 +207,7 @@ public final class HealthWatch {
             Problem problem =
                     Problem.of(
                             Kind.NO_LEADER, State.DOWN, "", title, String.valueOf(e.getMessage()));
-            return Json.mapper()
-                    .valueToTree(Map.of("Message", title, "Problems", List.of(problem)));
+            return HealthSummary.withoutLeader(problem);
         }
     }
 

@@ -24,6 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.WatchDefinition;
 import registry.agent.notification.HealthNotification;
+import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Cause;
 import registry.api.HealthSummary.Kind;
@@ -58,15 +59,16 @@ class HealthWatchTest {
                     if (!isReadable) {
                         throw new IOException("no server is responding");
                     }
-                    return Json.mapper()
-                            .valueToTree(
-                                    Map.of(
-                                            "Leader",
-                                            true,
-                                            "Message",
-                                            "Cluster is healthy",
-                                            "Problems",
-                                            problems.get()));
+                    return new HealthSummary(
+                            State.HEALTHY,
+                            "Cluster is healthy",
+                            true,
+                            true,
+                            0,
+                            null,
+                            problems.get(),
+                            List.of(),
+                            List.of());
                 };
         WatchHandler handler =
                 (_, payload) -> {

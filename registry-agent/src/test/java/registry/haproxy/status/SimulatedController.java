@@ -1,6 +1,5 @@
 package registry.haproxy.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -11,6 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import registry.api.HaproxyReport;
 import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.haproxy.catalog.DesiredServer;
@@ -35,6 +35,10 @@ public final class SimulatedController {
                       primary: {service: db, mode: tcp, tags: [primary], bind: ":82"}
                       replica: {service: db, mode: tcp, tags: [replica], bind: ":83"}
                     """);
+    private static final List<HaproxyReport.Route> ROUTES =
+            List.of(new HaproxyReport.Route("public", List.of(":80"), List.of(), List.of()));
+    public static final HaproxyReport EMPTY_REPORT =
+            Json.of(HaproxyReport.class, json -> json.put("inSync", true).put("serving", true));
     private static final Map<String, ServiceConfig> SERVICES = new HashMap<>();
 
     static {
@@ -49,8 +53,8 @@ public final class SimulatedController {
     private final ErrorRateTracker errorRates = new ErrorRateTracker();
 
     /** Starts a controller that finds the given report in its data directory. */
-    public SimulatedController(JsonNode lastReport, Clock clock) {
-        errorRates.restore(lastReport, clock.nanos());
+    public SimulatedController(HaproxyReport lastReport, Clock clock) {
+        errorRates.restore(lastReport.services(), clock.nanos());
     }
 
     private static ServiceConfig published(String name) {
@@ -65,7 +69,7 @@ public final class SimulatedController {
     /**
      * Returns the report, given rows of {@code pxname,svname,stot,req_tot,hrsp_2xx,hrsp_5xx,econ}.
      */
-    public ObjectNode report(List<Backend> backends, String counters, Clock clock) {
+    public HaproxyReport report(List<Backend> backends, String counters, Clock clock) {
         Map<String, List<Slot>> slots = new HashMap<>();
         List<View> views = new ArrayList<>();
         for (Backend backend : backends) {
@@ -108,13 +112,15 @@ public final class SimulatedController {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        ObjectNode report =
-                Json.mapper().createObjectNode().put("inSync", true).put("serving", true);
-        var rows = report.putArray("services");
-        views.forEach(view ->
-                rows.add(
-                        StatusBoard.of(view, slots.get(view.service().key()), errorRates)
-                                .put("routed", true)));
-        return report;
+        return EMPTY_REPORT.withServices(
+                views.stream()
+                        .map(view ->
+                                StatusBoard.of(
+                                        view,
+                                        slots.get(view.service().key()),
+                                        ROUTES,
+                                        null,
+                                        errorRates))
+                        .toList());
     }
 }

@@ -17,10 +17,12 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.ErrorTexts;
+import registry.api.HealthSummary;
 import registry.api.compat.GoBool;
 import registry.api.json.Json;
 import registry.cli.terminal.CommandException;
@@ -287,24 +289,24 @@ public final class AgentConnection implements AutoCloseable {
         }
     }
 
-    /** Returns the health summary, or an empty object if it is unavailable. */
-    private JsonNode summary() {
+    /** Returns the health summary, or empty if it is unavailable. */
+    private Optional<HealthSummary> summary() {
         try {
             Response response = client().get("/v1/health/summary", SUMMARY_TIMEOUT);
             if (response.isOk()) {
-                return Json.tree(response.body());
+                return Optional.of(Json.read(response.body(), HealthSummary.class));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException | UncheckedIOException e) {
             // Ignore the error, because the summary is used only to add hints to other messages.
         }
-        return Json.mapper().createObjectNode();
+        return Optional.empty();
     }
 
     /** Prints a warning if ACL filtering may be the reason for an empty result. */
     public void warnIfFiltered() {
-        if (!summary().path("Complete").asBoolean(true)) {
+        if (!summary().map(HealthSummary::complete).orElse(true)) {
             terminal.printError("Results may be filtered by ACLs" + missingTokenHint());
         }
     }
@@ -353,13 +355,11 @@ public final class AgentConnection implements AutoCloseable {
 
     /** Returns why the agent has no leader, or "" if it has one or does not know the reason. */
     public String noLeaderReason() {
-        JsonNode summary = summary();
-        if (summary.path("Leader").asBoolean()) {
-            return "";
-        }
-        JsonNode problem = summary.path("Problems").path(0);
-        String detail = problem.path("Detail").asText();
-        return problem.path("Title").asText() + (detail.isEmpty() ? "" : ": " + detail);
+        return summary()
+                .filter(summary -> !summary.leader())
+                .flatMap(summary -> summary.problems().stream().findFirst())
+                .map(HealthSummary.Problem::describe)
+                .orElse("");
     }
 
     /**

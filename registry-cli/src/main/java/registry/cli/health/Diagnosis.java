@@ -2,11 +2,12 @@ package registry.cli.health;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
+import registry.api.HealthSummary.State;
 
 /** The result of {@code registry why} for one service or node. */
 interface Diagnosis {
-    /** Returns the state that determines the exit code, as named in the health summary. */
-    String state();
+    /** Returns the state that determines the exit code. */
+    State state();
 
     List<Line> lines();
 

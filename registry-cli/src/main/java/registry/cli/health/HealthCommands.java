@@ -6,9 +6,13 @@ import java.time.Duration;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import registry.api.HaproxyReport;
+import registry.api.HealthChange;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.State;
+import registry.api.KvPair;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
-import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.cli.terminal.TextTable;
@@ -39,7 +43,8 @@ public final class HealthCommands {
     /** Prints the health summary and exits with a Nagios-compatible exit code. */
     public static void status(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Error querying cluster health";
-        JsonNode summary;
+        JsonNode json;
+        HealthSummary summary;
         try {
             Response response =
                     agent.send(
@@ -49,31 +54,41 @@ public final class HealthCommands {
                             new UrlQuery(),
                             new byte[0],
                             STATUS_TIMEOUT);
-            summary = Json.tree(agent.requireOk(errorPrefix, response).body());
+            byte[] body = agent.requireOk(errorPrefix, response).body();
+            summary = parse(errorPrefix, body, HealthSummary.class);
+            json = Json.tree(body);
         } catch (CommandException e) {
             throw new CommandException(e.text(), UNKNOWN);
         }
         if (flags.isJson()) {
-            terminal.printJson(summary);
+            terminal.printJson(json);
         } else {
             new HealthFormatter(ZonedDateTime.now())
                     .lines(summary)
                     .forEach(line -> line.print(terminal));
         }
-        exitWith(summary.path("State").asText());
+        exitWith(summary.state());
+    }
+
+    private static <T> T parse(String errorPrefix, byte[] body, Class<T> type) {
+        try {
+            return Json.read(body, type);
+        } catch (UncheckedIOException e) {
+            throw new CommandException(errorPrefix + ": " + e.getMessage());
+        }
     }
 
     /**
      * Throws a {@code CommandException} with the Nagios exit code for the given state. Returns
      * normally if the state is healthy.
      */
-    private static void exitWith(String state) {
+    private static void exitWith(State state) {
         int code =
                 switch (state) {
-                    case "healthy" -> 0;
-                    case "degraded", "maintenance", "flapping" -> WARNING;
-                    case "down" -> CRITICAL;
-                    default -> UNKNOWN;
+                    case HEALTHY -> 0;
+                    case DEGRADED, MAINTENANCE, FLAPPING -> WARNING;
+                    case DOWN -> CRITICAL;
+                    case UNKNOWN -> UNKNOWN;
                 };
         if (code != 0) {
             throw new CommandException("", code);
@@ -94,7 +109,7 @@ public final class HealthCommands {
             status(flags, terminal, agent);
             return;
         }
-        String state;
+        State state;
         try {
             state = explain(name, isNode, flags.isJson(), terminal, agent);
         } catch (CommandException e) {
@@ -104,19 +119,23 @@ public final class HealthCommands {
     }
 
     /** Prints the diagnosis, and returns the state that determines the exit code. */
-    private static String explain(
+    private static State explain(
             String name, boolean isNode, boolean isJson, Terminal terminal, AgentConnection agent) {
         var query = new UrlQuery().addIf(!isNode, "service", name);
-        JsonNode summary = agent.getJson(WHY_ERROR, SUMMARY_PATH, query);
+        HealthSummary summary =
+                parse(
+                        WHY_ERROR,
+                        agent.call(WHY_ERROR, "GET", SUMMARY_PATH, query).body(),
+                        HealthSummary.class);
         var formatter = new HealthFormatter(ZonedDateTime.now());
-        boolean hasLeader = summary.path("Leader").asBoolean();
+        boolean hasLeader = summary.leader();
         if (!hasLeader) {
-            terminal.printError(
-                    formatter.heading(summary.path("Problems").path(0)).text()
-                            + "\n"
-                            + HealthFormatter.LAST_KNOWN_STATE);
+            summary.problems().stream()
+                    .limit(1)
+                    .forEach(problem -> terminal.printError(formatter.heading(problem).text()));
+            terminal.printError(HealthFormatter.LAST_KNOWN_STATE);
         }
-        boolean isService = !isNode && !ServiceDiagnosis.entry(summary, name).isMissingNode();
+        boolean isService = !isNode && summary.serviceState(name).isPresent();
         NodeDiagnosis node = isService ? null : diagnoseNode(name, summary, formatter, agent);
         boolean isFound = node == null || node.exists();
         Diagnosis diagnosis =
@@ -127,9 +146,9 @@ public final class HealthCommands {
             terminal.printJson(
                     diagnosis
                             .toJson()
-                            .put("State", diagnosis.state())
+                            .put("State", diagnosis.state().jsonValue())
                             .put("Leader", hasLeader)
-                            .put("Complete", summary.path("Complete").asBoolean()));
+                            .put("Complete", summary.complete()));
         } else {
             diagnosis.lines().forEach(line -> line.print(terminal));
         }
@@ -137,11 +156,11 @@ public final class HealthCommands {
         if (!similar.isEmpty()) {
             terminal.printError("Did you mean \"%s\"?".formatted(similar));
         }
-        return hasLeader ? diagnosis.state() : "down";
+        return hasLeader ? diagnosis.state() : State.DOWN;
     }
 
     private static String similarName(
-            String name, boolean isNode, JsonNode summary, AgentConnection agent) {
+            String name, boolean isNode, HealthSummary summary, AgentConnection agent) {
         var names = new ArrayList<String>();
         getOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery())
                 .forEach(node -> names.add(node.path("Node").asText()));
@@ -149,38 +168,47 @@ public final class HealthCommands {
             getOrEmpty(agent, "/v1/catalog/services", new UrlQuery())
                     .fieldNames()
                     .forEachRemaining(names::add);
-            summary.path("ServiceStates").forEach(entry -> names.add(entry.path("Name").asText()));
+            summary.serviceStates().forEach(entry -> names.add(entry.name()));
         }
         return SpellingSuggestions.of(name, names);
     }
 
     private static NodeDiagnosis diagnoseNode(
-            String name, JsonNode summary, HealthFormatter formatter, AgentConnection agent) {
+            String name, HealthSummary summary, HealthFormatter formatter, AgentConnection agent) {
         JsonNode node =
                 getOrEmpty(agent, UrlQuery.path("/v1/internal/ui/node/", name), new UrlQuery());
         var query = new UrlQuery().add("limit", MAX_NODE_CHANGES).add("node", name);
-        return new NodeDiagnosis(
-                name, summary, node, getOrEmpty(agent, HISTORY_PATH, query), formatter);
+        return new NodeDiagnosis(name, summary, node, history(agent, query), formatter);
     }
 
     private static ServiceDiagnosis diagnoseService(
-            String service, JsonNode summary, HealthFormatter formatter, AgentConnection agent) {
-        JsonNode allChanges = getOrEmpty(agent, HISTORY_PATH, new UrlQuery().add("limit", "1000"));
+            String service,
+            HealthSummary summary,
+            HealthFormatter formatter,
+            AgentConnection agent) {
+        List<HealthChange> allChanges = history(agent, new UrlQuery().add("limit", "1000"));
         var query = new UrlQuery().add("limit", "1000").add("service", service).add("states", "");
-        JsonNode changes = getOrEmpty(agent, HISTORY_PATH, query);
-        List<JsonNode> reports = new ArrayList<>();
-        var recurse = new UrlQuery().add("recurse", "");
-        for (JsonNode key : getOrEmpty(agent, "/v1/kv/registry-haproxy/", recurse)) {
-            try {
-                if (key.has("Session")) {
-                    reports.add(Json.tree(KvCommands.value(key)));
-                }
-            } catch (UncheckedIOException notAReport) {
-                // Other clients may have written keys under this prefix, so ignore values that are
-                // not JSON.
-            }
-        }
+        List<HealthChange> changes = history(agent, query);
+        List<HaproxyReport> reports =
+                listOrEmpty(
+                                agent,
+                                "/v1/kv/" + HaproxyReport.KV_PREFIX,
+                                new UrlQuery().add("recurse", ""),
+                                KvPair[].class)
+                        .stream()
+                        .filter(pair -> pair.session() != null)
+                        .flatMap(pair -> HaproxyReport.of(pair).stream())
+                        .toList();
         return new ServiceDiagnosis(service, summary, changes, allChanges, reports, formatter);
+    }
+
+    private static List<HealthChange> history(AgentConnection agent, UrlQuery query) {
+        return listOrEmpty(agent, HISTORY_PATH, query, HealthChange[].class);
+    }
+
+    private static <T> List<T> listOrEmpty(
+            AgentConnection agent, String path, UrlQuery query, Class<T[]> type) {
+        return List.of(parse(WHY_ERROR, Json.write(getOrEmpty(agent, path, query)), type));
     }
 
     /** Performs a stale read of optional data. Returns an empty array unless the status is 200. */
@@ -215,24 +243,29 @@ public final class HealthCommands {
         String id = flags.argument();
         String errorPrefix = "Error reading the history of check \"%s\"".formatted(id);
         var query = new UrlQuery().add("check", id).addIfNotEmpty("node", flags.get("node"));
-        List<JsonNode> changes =
-                agent.getJson(errorPrefix, HISTORY_PATH, query).valueStream().toList().reversed();
+        byte[] body = agent.call(errorPrefix, "GET", HISTORY_PATH, query).body();
+        List<HealthChange> changes =
+                List.of(parse(errorPrefix, body, HealthChange[].class)).reversed();
         if (flags.isJson()) {
-            terminal.printJson(changes);
+            terminal.printJson(Json.tree(body).valueStream().toList().reversed());
         } else if (changes.isEmpty()) {
             terminal.printError("No status changes are recorded for check \"%s\".".formatted(id));
         } else {
-            var columns = List.of("Time", "Node", "From", "To", "Output");
-            var table = new TextTable(2).row(columns);
-            for (JsonNode change : changes) {
-                table.row(columns.stream().map(column -> cell(change, column)).toList());
+            var table = new TextTable(2).row(List.of("Time", "Node", "From", "To", "Output"));
+            for (HealthChange change : changes) {
+                table.row(
+                        List.of(
+                                Json.format(change.time()),
+                                orDash(change.node()),
+                                orDash(change.from()),
+                                orDash(change.to()),
+                                change.output()));
             }
             terminal.println(table.text());
         }
     }
 
-    private static String cell(JsonNode change, String column) {
-        String text = change.path(column).asText();
-        return text.isEmpty() && !column.equals("Output") ? "-" : text;
+    private static String orDash(String text) {
+        return text.isEmpty() ? "-" : text;
     }
 }

@@ -1,6 +1,5 @@
 package registry.cli.health;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZonedDateTime;
@@ -9,8 +8,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Difference;
+import registry.api.HaproxyReport.ServerState;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Advice;
+import registry.api.HealthSummary.Cause;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.ServiceState;
+import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Totals;
 
 /**
  * Formats the health summary, the health history and HAProxy status reports for the terminal.
@@ -28,41 +40,38 @@ record HealthFormatter(ZonedDateTime now) {
             DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
 
     /** Returns the output of {@code registry status}. */
-    List<Line> lines(JsonNode summary) {
+    List<Line> lines(HealthSummary summary) {
         var lines = new ArrayList<Line>();
-        JsonNode problems = summary.path("Problems");
-        String headline = summary.path("Message").asText();
-        if (!headline.equals(problems.path(0).path("Title").asText())) {
-            lines.add(new Line(summary.path("State").asText(), headline, ""));
+        List<Problem> problems = summary.problems();
+        if (problems.isEmpty() || !summary.message().equals(problems.getFirst().title())) {
+            lines.add(new Line(summary.state(), summary.message(), ""));
         }
-        for (JsonNode problem : problems) {
+        for (Problem problem : problems) {
             if (!lines.isEmpty()) {
                 lines.add(Line.EMPTY);
             }
             lines.addAll(problem(problem));
         }
-        if (!summary.path("Leader").asBoolean() && !summary.path("Totals").isNull()) {
+        Totals totals = summary.totals();
+        if (totals != null && !summary.leader()) {
             lines.add(Line.EMPTY);
             lines.add(Line.plain(LAST_KNOWN_STATE));
-        } else if (problems.isEmpty() && summary.hasNonNull("Totals")) {
-            lines.addAll(checked(summary));
+        } else if (totals != null && problems.isEmpty()) {
+            lines.addAll(checked(summary, totals));
         }
         return lines;
     }
 
-    private static List<Line> checked(JsonNode summary) {
-        JsonNode totals = summary.path("Totals");
+    private static List<Line> checked(HealthSummary summary, Totals totals) {
         return Stream.of(
                         "Services:  %d, with %s passing"
                                 .formatted(
-                                        summary.path("Services").asInt(),
-                                        count(totals.path("PassingInstances").asInt(), "instance")),
-                        "Nodes:     " + totals.path("Nodes").asInt(),
+                                        summary.services(),
+                                        count(totals.passingInstances(), "instance")),
+                        "Nodes:     " + totals.nodes(),
                         "Servers:   %d, of which %d can fail without losing quorum"
-                                .formatted(
-                                        totals.path("Servers").asInt(),
-                                        totals.path("FailureTolerance").asInt()),
-                        "HAProxies: %d reporting".formatted(totals.path("LoadBalancers").asInt()))
+                                .formatted(totals.servers(), totals.failureTolerance()),
+                        "HAProxies: %d reporting".formatted(totals.loadBalancers()))
                 .map(Line::indented)
                 .toList();
     }
@@ -72,38 +81,40 @@ record HealthFormatter(ZonedDateTime now) {
     }
 
     /** Returns the description of a problem, followed by its advice. */
-    List<Line> problem(JsonNode problem) {
-        var lines = new ArrayList<>(describe(problem));
+    List<Line> problem(Problem problem) {
+        var lines = new ArrayList<>(List.of(heading(problem)));
+        // The only cause of an unreachable node would repeat the heading.
+        if (problem.kind() != Kind.NODE_UNREACHABLE) {
+            problem.causes().forEach(cause -> lines.add(Line.indented(cause(cause))));
+        }
         lines.addAll(advice(problem));
         return lines;
     }
 
-    /** Returns the heading and the failing checks of a problem or of a service's state. */
-    List<Line> describe(JsonNode entry) {
-        var lines = new ArrayList<>(List.of(heading(entry)));
-        // The only cause of an unreachable node would repeat the heading.
-        if (!entry.path("Kind").asText().equals("node_unreachable")) {
-            entry.path("Causes").forEach(cause -> lines.add(Line.indented(cause(cause))));
-        }
+    /** Returns the heading and the failing checks of a service. */
+    List<Line> describe(ServiceState service) {
+        var lines = new ArrayList<Line>();
+        lines.add(heading(service.state(), service.title(), service.detail(), service.since()));
+        service.causes().forEach(cause -> lines.add(Line.indented(cause(cause))));
         return lines;
     }
 
-    Line heading(JsonNode entry) {
-        return new Line(
-                entry.path("State").asText(),
-                entry.path("Title").asText(),
-                withPrefix(": ", entry.path("Detail").asText())
-                        + formatTime(SINCE, entry.path("Since")));
+    Line heading(Problem problem) {
+        return heading(problem.state(), problem.title(), problem.detail(), problem.since());
     }
 
-    static List<Line> advice(JsonNode problem) {
+    private Line heading(State state, String title, String detail, @Nullable Instant since) {
+        return new Line(state, title, withPrefix(": ", detail) + formatTime(SINCE, since));
+    }
+
+    static List<Line> advice(Problem problem) {
         var lines = new ArrayList<Line>();
-        for (JsonNode advice : problem.path("Advice")) {
-            String command = withPrefix(": ", advice.path("Command").asText());
-            lines.add(Line.indented(advice.path("Text").asText() + command));
+        for (Advice advice : problem.advice()) {
+            String command = withPrefix(": ", advice.command());
+            lines.add(Line.indented(advice.text() + command));
         }
-        if (problem.path("Dismissible").asBoolean()) {
-            String id = shellWord(problem.path("ID").asText());
+        if (problem.dismissible()) {
+            String id = shellWord(problem.id());
             lines.add(
                     Line.indented(
                             "If this is intended, dismiss the problem: registry dismiss " + id));
@@ -117,19 +128,17 @@ record HealthFormatter(ZonedDateTime now) {
     }
 
     /** Returns a line such as "web-2 on n2: check http is critical (since …): timeout". */
-    private String cause(JsonNode cause) {
-        String checkId = cause.path("CheckID").asText();
-        String node = cause.path("Node").asText();
+    private String cause(Cause cause) {
+        String checkId = cause.checkId();
+        String node = cause.node();
         String instanceIds =
-                cause.path("Instances")
-                        .valueStream()
+                cause.instances().stream()
                         .limit(MAX_INSTANCE_IDS)
-                        .map(JsonNode::asText)
                         .collect(Collectors.joining(", "));
         String subject = instanceIds.isEmpty() ? node : instanceIds + " on " + node;
-        String since = formatTime(SINCE, cause.path("Since"));
-        String output = cause.path("Output").asText();
-        String status = cause.path("Status").asText();
+        String since = formatTime(SINCE, cause.since());
+        String output = cause.output();
+        String status = cause.status();
         boolean isPassing = status.equals(HealthCheck.PASSING);
         if (checkId.equals(HealthCheck.SERF_HEALTH) && !isPassing) {
             return subject + ": the agent is unreachable" + since;
@@ -137,7 +146,7 @@ record HealthFormatter(ZonedDateTime now) {
         if (HealthCheck.isMaintenance(checkId)) {
             return subject + ": in maintenance" + since + withPrefix(": ", output);
         }
-        int changes = cause.path("Changes").asInt();
+        int changes = cause.changes();
         String flapping =
                 " %s flapping (%d status changes in a minute)"
                         .formatted(isPassing ? "but" : "and", changes);
@@ -148,63 +157,66 @@ record HealthFormatter(ZonedDateTime now) {
     }
 
     /** Formats a health history entry, such as "check http changed to critical on n2 at …". */
-    String change(JsonNode change) {
-        String checkId = change.path("CheckID").asText();
-        String to = change.path("To").asText();
+    String change(HealthChange change) {
+        String checkId = change.checkId();
+        String to = change.to();
         String timeAndOutput =
-                formatTime(" at %s (%s ago)", change.path("Time"))
-                        + withPrefix(": ", change.path("Output").asText());
+                formatTime(" at %s (%s ago)", change.time()) + withPrefix(": ", change.output());
         if (checkId.equals(HealthChange.SERVICE_STATE)) {
-            return change.path("ServiceName").asText()
+            return change.serviceName()
                     + (to.isEmpty() ? " was removed" : " changed to " + to)
                     + timeAndOutput;
         }
         String event =
                 checkId.isEmpty()
-                        ? change.path("ServiceID").asText()
+                        ? change.serviceId()
                                 + (to.isEmpty() ? " was deregistered" : " was registered")
                         : "check "
                                 + checkId
                                 + (to.isEmpty() ? " was removed" : " changed to " + to);
-        return event + " on " + change.path("Node").asText() + timeAndOutput;
+        return event + " on " + change.node() + timeAndOutput;
     }
 
     /**
      * Formats the status of one HAProxy backend.
      *
-     * @param report a status report of registry-haproxy
-     * @param backend an element of the report's {@code services}
+     * @param omitsDownServers whether a problem already explains why servers are down
      */
-    static String haproxy(JsonNode report, JsonNode backend) {
+    static String haproxy(HaproxyReport report, Backend backend, boolean omitsDownServers) {
         var parts = new ArrayList<String>();
-        String sync = report.path("inSync").asBoolean() ? "in sync" : "not in sync";
-        String counts =
-                Stream.of("up", "down", "drained")
-                        .map(state -> backend.path(state).asInt() + " " + state)
-                        .collect(Collectors.joining(", "));
-        parts.add("HAProxy on %s is %s: %s".formatted(report.path("node").asText(), sync, counts));
-        if (backend.path("stale").asBoolean()) {
+        parts.add(
+                "HAProxy on %s%s: %d up, %d down, %d drained"
+                        .formatted(
+                                report.node(),
+                                report.inSync() ? "" : " is not in sync",
+                                backend.up(),
+                                backend.down(),
+                                backend.drained()));
+        if (backend.stale()) {
             parts.add("serving the last known instances");
         }
-        if (backend.path("failedPercent").asInt() > 0) {
-            int percent = backend.path("failedPercent").asInt();
+        if (backend.failedPercent() > 0) {
+            int percent = backend.failedPercent();
             parts.add((percent < 100 ? "at least " : "") + percent + "% of requests are failing");
         }
-        backend.path("failingServers")
-                .forEach(server -> parts.add(server.asText() + " is failing"));
-        for (JsonNode difference : backend.path("differences")) {
+        backend.failingServers().forEach(server -> parts.add(server + " is failing"));
+        for (Difference difference : backend.differences()) {
+            if (omitsDownServers && difference.state() == ServerState.DOWN) {
+                continue;
+            }
             String state =
-                    switch (difference.path("state").asText()) {
-                        case "down" -> " is down in HAProxy";
-                        case "missing" -> " has not been added to HAProxy yet";
-                        case "extra" -> " has not been removed from HAProxy yet";
-                        default -> " was skipped";
+                    switch (difference.state()) {
+                        case DOWN -> " is down in HAProxy";
+                        case MISSING -> " has not been added to HAProxy yet";
+                        case EXTRA -> " has not been removed from HAProxy yet";
+                        case SKIPPED -> " was skipped";
+                        default -> " differs from the catalog";
                     };
             parts.add(
-                    difference.path("server").asText()
-                            + withPrefix(" at ", difference.path("address").asText())
+                    difference.server()
+                            + withPrefix(" at ", difference.address())
                             + state
-                            + withPrefix(": ", difference.path("reason").asText()));
+                            + withPrefix(": ", difference.reason()));
         }
         return String.join("; ", parts);
     }
@@ -216,13 +228,13 @@ record HealthFormatter(ZonedDateTime now) {
 
     /**
      * Formats a timestamp. The format string receives two arguments: the local time and the time
-     * elapsed since then. Returns "" if the timestamp is missing or null.
+     * elapsed since then. Returns "" if the timestamp is null.
      */
-    private String formatTime(String format, JsonNode time) {
-        if (time.asText("").isEmpty()) {
+    private String formatTime(String format, @Nullable Instant instant) {
+        if (instant == null) {
             return "";
         }
-        Instant instant = Instant.parse(time.asText());
+
         Duration age = Duration.between(instant, now.toInstant());
         DateTimeFormatter formatter = age.toHours() < 12 ? TIME : DATE_TIME;
         return format.formatted(formatter.format(instant.atZone(now.getZone())), formatAge(age));

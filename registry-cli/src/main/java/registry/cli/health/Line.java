@@ -1,5 +1,6 @@
 package registry.cli.health;
 
+import registry.api.HealthSummary.State;
 import registry.cli.terminal.Color;
 import registry.cli.terminal.Terminal;
 
@@ -9,7 +10,7 @@ import registry.cli.terminal.Terminal;
  * @param title the start of the line, which is shown in the color of {@code state}
  * @param rest the remainder of the line
  */
-record Line(String state, String title, String rest) {
+record Line(State state, String title, String rest) {
     static final Line EMPTY = plain("");
 
     Line {
@@ -18,7 +19,7 @@ record Line(String state, String title, String rest) {
     }
 
     static Line plain(String text) {
-        return new Line("", "", text);
+        return new Line(State.UNKNOWN, "", text);
     }
 
     static Line indented(String text) {
@@ -33,7 +34,7 @@ record Line(String state, String title, String rest) {
         if (title.isEmpty()) {
             terminal.println(rest);
         } else {
-            terminal.printHighlighted(text(), 0, title.length(), Color.ofState(state));
+            terminal.printHighlighted(text(), 0, title.length(), Color.ofState(state.jsonValue()));
         }
     }
 }

@@ -4,7 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
+import registry.api.HealthChange;
 import registry.api.HealthCheck;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
 import registry.api.json.Json;
 
 /**
@@ -16,7 +21,11 @@ import registry.api.json.Json;
  * @param changes the latest health history entries of the node, newest first
  */
 record NodeDiagnosis(
-        String name, JsonNode summary, JsonNode node, JsonNode changes, HealthFormatter formatter)
+        String name,
+        HealthSummary summary,
+        JsonNode node,
+        List<HealthChange> changes,
+        HealthFormatter formatter)
         implements Diagnosis {
     /** Returns whether the node is in the catalog or, after it has left, in a problem. */
     boolean exists() {
@@ -25,18 +34,18 @@ record NodeDiagnosis(
 
     /** Returns the state of the most severe problem that involves the node. */
     @Override
-    public String state() {
-        List<JsonNode> problems = problems();
+    public State state() {
+        List<Problem> problems = problems();
         if (!problems.isEmpty()) {
-            return problems.getFirst().path("State").asText();
+            return problems.getFirst().state();
         }
-        return exists() && summary.path("Complete").asBoolean() ? "healthy" : "unknown";
+        return exists() && summary.complete() ? State.HEALTHY : State.UNKNOWN;
     }
 
     @Override
     public List<Line> lines() {
         var lines = new ArrayList<Line>();
-        for (JsonNode problem : problems()) {
+        for (Problem problem : problems()) {
             if (!lines.isEmpty()) {
                 lines.add(Line.EMPTY);
             }
@@ -54,7 +63,7 @@ record NodeDiagnosis(
         if (!exists()) {
             return new Line(state(), "Node " + name + " was not found", "");
         }
-        if (!summary.path("Complete").asBoolean()) {
+        if (!summary.complete()) {
             return new Line(
                     state(),
                     "Node " + name + " has no visible problem",
@@ -72,27 +81,24 @@ record NodeDiagnosis(
     @Override
     public ObjectNode toJson() {
         ObjectNode json = Json.mapper().createObjectNode().put("Node", name);
-        json.putArray("Problems").addAll(problems());
-        return json.set("Changes", changes);
+        return json.putPOJO("Problems", problems()).putPOJO("Changes", changes);
     }
 
-    private List<JsonNode> problems() {
-        return summary.path("Problems").valueStream().filter(this::involvesNode).toList();
+    private List<Problem> problems() {
+        return summary.problems().stream().filter(this::involvesNode).toList();
     }
 
-    private boolean involvesNode(JsonNode problem) {
-        String subjectName = problem.path("Name").asText();
+    private boolean involvesNode(Problem problem) {
+        String subjectName = problem.name();
         boolean isSubject =
-                problem.path("Subject").asText().equals("service")
+                problem.subject() == Subject.SERVICE
                         // A problem lists only its first few causes, so also search the node.
                         ? hasFailingCheckOf(subjectName)
                         : subjectName.equalsIgnoreCase(name);
         return isSubject
                 // The summary reports failed servers together, in a problem without a name.
-                || problem.path("ID").asText().equals("servers") && isFailedServer()
-                || problem.path("Causes")
-                        .valueStream()
-                        .anyMatch(cause -> cause.path("Node").asText().equalsIgnoreCase(name));
+                || (problem.id().equals("servers") && isFailedServer())
+                || problem.causes().stream().anyMatch(cause -> cause.node().equalsIgnoreCase(name));
     }
 
     private boolean isFailedServer() {

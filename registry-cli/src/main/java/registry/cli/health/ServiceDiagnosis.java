@@ -1,6 +1,5 @@
 package registry.cli.health;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
@@ -9,8 +8,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Cause;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.ServiceState;
+import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
 import registry.api.json.Json;
 
 /**
@@ -25,133 +33,136 @@ import registry.api.json.Json;
  */
 record ServiceDiagnosis(
         String service,
-        JsonNode summary,
-        JsonNode serviceChanges,
-        JsonNode allChanges,
-        List<JsonNode> reports,
+        HealthSummary summary,
+        List<HealthChange> serviceChanges,
+        List<HealthChange> allChanges,
+        List<HaproxyReport> reports,
         HealthFormatter formatter)
         implements Diagnosis {
     private static final int MAX_EARLIER_CHANGES = 3;
     private static final int MAX_STATE_CHANGES = 4;
     private static final Duration EARLIER_CHANGES_WINDOW = Duration.ofMinutes(10);
 
-    /**
-     * Returns the service's entry in the summary, or Jackson's {@code MissingNode} if it has none.
-     * The summary includes the requested service unless it has neither instances nor a problem.
-     */
-    static JsonNode entry(JsonNode summary, String service) {
-        return summary.path("ServiceStates")
-                .valueStream()
-                .filter(entry -> entry.path("Name").asText().equalsIgnoreCase(service))
-                .findFirst()
-                .orElse(Json.mapper().missingNode());
-    }
-
     @Override
-    public String state() {
-        return entry(summary, service).path("State").asText("unknown");
+    public State state() {
+        return summary.serviceState(service).map(ServiceState::state).orElse(State.UNKNOWN);
     }
 
     @Override
     public List<Line> lines() {
-        JsonNode entry = entry(summary, service);
+        // The summary includes the service unless it has neither instances nor a problem.
+        ServiceState entry = summary.serviceState(service).orElse(null);
         var lines = new ArrayList<Line>();
-        if (entry.isMissingNode()) {
+        if (entry == null) {
             lines.add(new Line(state(), service, ": " + noInstancesMessage()));
         } else {
             lines.addAll(formatter.describe(entry));
         }
         var otherProblems = new ArrayList<Line>();
-        for (JsonNode problem : problems()) {
-            if (!problem.path("Title").equals(entry.path("Title"))) {
+        for (Problem problem : problems()) {
+            if (entry != null && repeats(problem, entry)) {
+                lines.addAll(HealthFormatter.advice(problem));
+            } else {
                 otherProblems.add(Line.EMPTY);
                 otherProblems.add(formatter.heading(problem));
                 otherProblems.addAll(HealthFormatter.advice(problem));
-            } else {
-                lines.addAll(HealthFormatter.advice(problem));
             }
         }
-        changes(entry.path("Causes")).forEach(text -> lines.add(Line.indented(text)));
-        for (JsonNode report : reports) {
+        changes(entry == null ? List.of() : entry.causes())
+                .forEach(text -> lines.add(Line.indented(text)));
+        for (HaproxyReport report : reports) {
             backend(report)
-                    .ifPresent(backend ->
-                            lines.add(Line.indented(HealthFormatter.haproxy(report, backend))));
+                    .map(backend ->
+                            HealthFormatter.haproxy(
+                                    report, backend, explainsDownServers(report, backend)))
+                    .ifPresent(text -> lines.add(Line.indented(text)));
         }
         lines.addAll(otherProblems);
         return lines;
+    }
+
+    private static boolean repeats(Problem problem, ServiceState entry) {
+        return problem.subject() == Subject.SERVICE
+                && problem.kind() != Kind.REGISTRATION_FAILED
+                && problem.kind() != Kind.OTHER
+                && problem.state() == entry.state();
+    }
+
+    /** Returns whether a problem names the backend's only server that is down. */
+    private boolean explainsDownServers(HaproxyReport report, Backend backend) {
+        return backend.downServers().size() == 1
+                && problems().stream()
+                        .anyMatch(each ->
+                                each.kind() == Kind.HAPROXY_CHECK_FAILING
+                                        && each.name().equals(report.node()));
     }
 
     /**
      * Returns the changes that may explain a failing check. If no check is failing, returns the
      * last change of an instance, and the last changes of the service's state.
      */
-    private List<String> changes(JsonNode causes) {
+    private List<String> changes(List<Cause> causes) {
         if (!causes.isEmpty()) {
             return earlierChanges(causes.get(0));
         }
         return Stream.concat(
-                        serviceChanges
-                                .valueStream()
+                        serviceChanges.stream()
                                 .filter(change -> !isStateChange(change))
                                 .limit(1)
                                 .map(change -> "last change: " + formatter.change(change)),
-                        serviceChanges
-                                .valueStream()
+                        serviceChanges.stream()
                                 .filter(ServiceDiagnosis::isStateChange)
                                 .limit(MAX_STATE_CHANGES)
                                 .map(change -> "history: " + formatter.change(change)))
                 .toList();
     }
 
-    private static boolean isStateChange(JsonNode change) {
-        return change.path("CheckID").asText().equals(HealthChange.SERVICE_STATE);
+    private static boolean isStateChange(HealthChange change) {
+        return change.checkId().equals(HealthChange.SERVICE_STATE);
     }
 
     @Override
     public ObjectNode toJson() {
         ObjectNode json = Json.mapper().createObjectNode().put("Service", service);
-        JsonNode entry = entry(summary, service);
-        json.set("ServiceState", entry.isMissingNode() ? json.nullNode() : entry);
-        json.putArray("Problems").addAll(problems());
-        json.set("Changes", serviceChanges);
+        json.putPOJO("ServiceState", summary.serviceState(service).orElse(null));
+        json.putPOJO("Problems", problems());
+        json.putPOJO("Changes", serviceChanges);
         ArrayNode haproxies = json.putArray("HAProxy");
-        for (JsonNode report : reports) {
+        for (HaproxyReport report : reports) {
             backend(report)
                     .ifPresent(backend ->
                             haproxies
                                     .addObject()
-                                    .put("Node", report.path("node").asText())
-                                    .put("InSync", report.path("inSync").asBoolean())
-                                    .set("Backend", backend));
+                                    .put("Node", report.node())
+                                    .put("InSync", report.inSync())
+                                    .putPOJO("Backend", backend));
         }
         return json;
     }
 
-    private List<JsonNode> problems() {
-        return summary.path("Problems").valueStream().filter(this::affectsService).toList();
+    private List<Problem> problems() {
+        return summary.problems().stream().filter(this::affectsService).toList();
     }
 
     /** An HAProxy problem that lists no service concerns the HAProxy as a whole. */
-    private boolean affectsService(JsonNode problem) {
-        JsonNode affected = problem.path("Services");
-        return affected.isEmpty()
-                ? problem.path("Subject").asText().equals("haproxy")
-                : affected.valueStream().map(JsonNode::asText).anyMatch(service::equalsIgnoreCase);
+    private boolean affectsService(Problem problem) {
+        return problem.services().isEmpty()
+                ? problem.subject() == Subject.HAPROXY
+                : problem.services().stream().anyMatch(service::equalsIgnoreCase);
     }
 
     /**
      * Returns the first backend in an HAProxy status report that belongs to this service, if there
      * is one.
      */
-    private Optional<JsonNode> backend(JsonNode report) {
-        return report.path("services")
-                .valueStream()
-                .filter(backend -> backend.path("service").asText().equalsIgnoreCase(service))
+    private Optional<Backend> backend(HaproxyReport report) {
+        return report.services().stream()
+                .filter(backend -> backend.service().equalsIgnoreCase(service))
                 .findFirst();
     }
 
     private String noInstancesMessage() {
-        if (!summary.path("Complete").asBoolean()) {
+        if (!summary.complete()) {
             return "no instances found; your token may lack permission to read them";
         }
         return serviceChanges.isEmpty()
@@ -164,21 +175,19 @@ record ServiceDiagnosis(
      * on the same node in the ten minutes before the failure are considered. Changes to {@code
      * passing} and changes of the failing check itself are omitted.
      */
-    private List<String> earlierChanges(JsonNode cause) {
-        String since = cause.path("Since").asText("");
-        if (since.isEmpty()) {
+    private List<String> earlierChanges(Cause cause) {
+        Instant since = cause.since();
+        if (since == null) {
             return List.of();
         }
-        String from = Instant.parse(since).minus(EARLIER_CHANGES_WINDOW).toString();
-        String node = cause.path("Node").asText();
-        return allChanges
-                .valueStream()
-                .filter(change -> change.path("Node").asText().equals(node))
-                .filter(change -> change.path("Time").asText().compareTo(since) <= 0)
-                .filter(change -> change.path("Time").asText().compareTo(from) > 0)
-                .filter(change -> !change.path("To").asText().equals(HealthCheck.PASSING))
-                .filter(change ->
-                        !change.path("CheckID").asText().equals(cause.path("CheckID").asText()))
+        Instant from = since.minus(EARLIER_CHANGES_WINDOW);
+        String node = cause.node();
+        return allChanges.stream()
+                .filter(change -> change.node().equals(node))
+                .filter(change -> !change.time().isAfter(since))
+                .filter(change -> change.time().isAfter(from))
+                .filter(change -> !change.to().equals(HealthCheck.PASSING))
+                .filter(change -> !change.checkId().equals(cause.checkId()))
                 .limit(MAX_EARLIER_CHANGES)
                 .map(change -> "earlier change: " + formatter.change(change))
                 .toList();

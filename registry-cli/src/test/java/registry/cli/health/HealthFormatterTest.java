@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.ZonedDateTime;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import registry.api.HealthSummary;
 import registry.api.json.Json;
 
 class HealthFormatterTest {
@@ -13,14 +14,16 @@ class HealthFormatterTest {
             new HealthFormatter(ZonedDateTime.parse("2026-12-22T03:00:00Z"));
 
     private static List<String> lines(String summary) {
-        return TEXT.lines(Json.tree(summary.getBytes(UTF_8))).stream().map(Line::text).toList();
+        return TEXT.lines(Json.read(summary.getBytes(UTF_8), HealthSummary.class)).stream()
+                .map(Line::text)
+                .toList();
     }
 
     @Test
     void showsEachProblemOnceWithItsAdvice() {
         String summary =
                 """
-                {"Message":"Node n3 has left","Leader":false,"Problems":[
+                {"Message":"Node n3 has left","Leader":false,"Totals":{},"Problems":[
                  {"ID":"node:n'3","Title":"Node n3 has left","Detail":"db is down","Dismissible":true,
                   "Since":"2026-12-22T02:59:00Z",
                   "Advice":[{"Text":"Start it","Command":"systemctl start registry"},{"Text":"Wait"}]},

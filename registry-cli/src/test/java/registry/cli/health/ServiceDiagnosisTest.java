@@ -12,6 +12,9 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.HaproxyReport;
+import registry.api.HealthChange;
+import registry.api.HealthSummary;
 import registry.api.json.Json;
 
 /** Tests the output of {@code registry why}. */
@@ -49,7 +52,7 @@ class ServiceDiagnosisTest {
                         .formatted(healthy, instances, SINCE, String.join(",", causes));
         String problem =
                 """
-                {"Title":"web","Services":["web"],"Advice":[{"Text":"run it again"}]}\
+                {"Kind":"checks_failing","Subject":"service","Title":"web","Services":["web"],"Advice":[{"Text":"run it again"}]}\
                 """;
         return summary(causes.length == 0 ? "" : problem, entry);
     }
@@ -75,12 +78,13 @@ class ServiceDiagnosisTest {
     }
 
     private static List<String> why(JsonNode summary, JsonNode changes, String... reports) {
+        var history = List.of(Json.mapper().convertValue(changes, HealthChange[].class));
         return new ServiceDiagnosis(
                         "web",
-                        summary,
-                        changes,
-                        changes,
-                        list(reports).valueStream().toList(),
+                        Json.mapper().convertValue(summary, HealthSummary.class),
+                        history,
+                        history,
+                        List.of(Json.mapper().convertValue(list(reports), HaproxyReport[].class)),
                         new HealthFormatter(NOW.atZone(ZoneOffset.UTC)))
                 .lines().stream().map(Line::text).toList();
     }
@@ -109,7 +113,7 @@ class ServiceDiagnosisTest {
                         "  web-2 on n2: check http is critical (since 02:51:04, 4m ago): refused",
                         "  run it again",
                         "  earlier change: check disk changed to warning on n2 at 02:50:58 (4m ago): 91 % full",
-                        "  HAProxy on lb1 is in sync: 2 up, 0 down, 0 drained");
+                        "  HAProxy on lb1: 2 up, 0 down, 0 drained");
     }
 
     @Test
@@ -170,9 +174,22 @@ class ServiceDiagnosisTest {
         assertThat(why(summary(other.replace("db", "web"), web), list(), haproxy(down)))
                 .containsExactly(
                         "web is healthy",
-                        "  HAProxy on lb1 is in sync: 2 up, 0 down, 0 drained; n2/web-2 at 10.0.0.2:80 is down in HAProxy: can't connect",
+                        "  HAProxy on lb1: 2 up, 0 down, 0 drained; n2/web-2 at 10.0.0.2:80 is down in HAProxy: can't connect",
                         "",
                         "HAProxy on lb1 has no available instance of web");
+    }
+
+    @Test
+    void namesUnreachableInstanceOnce() {
+        String problem =
+                """
+                {"Kind":"haproxy_check_failing","Name":"lb1","Services":["web"],"Title":"n2/web-2 is down"}\
+                """;
+        String report = haproxy("{\"server\":\"n2/web-2\",\"state\":\"down\"}");
+
+        assertThat(String.join("\n", why(summary(problem, ""), list(), report)))
+                .containsOnlyOnce("n2/web-2")
+                .doesNotContain("in sync");
     }
 
     @ParameterizedTest
@@ -218,6 +235,6 @@ class ServiceDiagnosisTest {
         assertThat(why(web(1, 1), changes, report))
                 .endsWith(
                         "  history: web changed to down at 02:55:00 (10s ago): requests fail",
-                        "  HAProxy on lb1 is in sync: 2 up, 0 down, 0 drained; at least 5% of requests are failing; n2/web-2 is failing");
+                        "  HAProxy on lb1: 2 up, 0 down, 0 drained; at least 5% of requests are failing; n2/web-2 is failing");
     }
 }

@@ -4,11 +4,12 @@ import static registry.haproxy.runtime.Statistics.BACKENDS;
 import static registry.haproxy.runtime.Statistics.SERVERS;
 import static registry.haproxy.runtime.Statistics.count;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import registry.api.HaproxyReport.Backend;
 
 /**
  * Feeds HAProxy's traffic counters into a {@link FailureWindow} for each backend and server. The
@@ -57,8 +58,8 @@ public final class ErrorRateTracker {
     private Map<Key, Counters> counters = Map.of();
 
     /** Restores the failures in the last status report, so that a restart does not end them. */
-    public void restore(JsonNode report, long now) {
-        report.path("services").forEach(row -> of(row.path("key").asText()).restore(row, now));
+    public void restore(List<Backend> backends, long now) {
+        backends.forEach(backend -> of(backend.key()).restore(backend, now));
     }
 
     /**

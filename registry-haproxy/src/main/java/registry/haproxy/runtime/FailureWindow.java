@@ -1,17 +1,17 @@
 package registry.haproxy.runtime;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
-import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Impact;
+import registry.api.HaproxyReport.Server;
+import registry.api.HaproxyReport.ServerState;
 
 /**
  * The recent requests of a backend or server, and what their failures mean for clients. The window
@@ -45,14 +45,11 @@ public final class FailureWindow {
     /** The failures beyond {@link #RISK_START_RATE} that start a risk, as in a CUSUM test. */
     private static final int MIN_EXCESS_FAILURES = 4;
 
+    /** The failures in 20 seconds that show a new outage after a pause. */
+    private static final int MIN_RESUMED_FAILURES = 15;
+
     private static final long RECOVERY_DELAY_NANOS = Duration.ofSeconds(15).toNanos();
     private static final double FALSE_RECOVERY_PROBABILITY = 0.001;
-
-    private enum Impact {
-        NONE,
-        RISK,
-        OUTAGE
-    }
 
     /** The requests that ended between two samples, and the servers that were up. */
     private record Bucket(long nanos, long requests, long failures, Set<String> servers) {}
@@ -65,6 +62,8 @@ public final class FailureWindow {
     private int percent;
     private String cause = "";
     private @Nullable Instant since;
+    private @Nullable Instant lastFailureAt;
+    private boolean haveFailuresPaused;
 
     /**
      * Adds the requests since the last call. Negative successes revoke earlier ones, because a TCP
@@ -87,6 +86,10 @@ public final class FailureWindow {
         if (isWorse) {
             truncate(evidence, now);
         }
+        lastFailureAt = failures > 0 || lastFailureAt == null ? wallTime : lastFailureAt;
+        long recentFailures = impact == Impact.NONE ? 0 : failures(latest(0, now));
+        haveFailuresPaused =
+                !isWorse && recentFailures < (haveFailuresPaused ? MIN_RESUMED_FAILURES : 1);
         List<Bucket> failing = fromFirstFailure(evidence);
         percent =
                 impact == Impact.NONE && failures(evidence) < MIN_REPORTED_FAILURES
@@ -226,42 +229,54 @@ public final class FailureWindow {
         return percent > 0;
     }
 
-    /** Adds the failure rate to a backend's row of the status report. */
-    public void writeTo(ObjectNode row) {
-        row.put("failedPercent", percent)
-                .put("failureImpact", impact.name().toLowerCase(Locale.ROOT))
-                .put("failureCause", isFailing() ? cause : "")
-                .put("failingSince", Objects.toString(since, null));
+    /** Returns the rounded percentage of recent requests that failed. */
+    public int percent() {
+        return percent;
     }
 
-    /** Attributes later requests to the servers that are up in a row of the status report. */
-    public void setServers(JsonNode row) {
+    public Impact impact() {
+        return impact;
+    }
+
+    /** Returns the cause of the latest failure, or an empty string if {@link #percent} is 0. */
+    public String cause() {
+        return isFailing() ? cause : "";
+    }
+
+    public @Nullable Instant since() {
+        return since;
+    }
+
+    /**
+     * Returns the time of the last failure if a risk or outage has outlasted its failures, and
+     * otherwise null. That is so from 20 seconds without a failure until many requests fail again,
+     * so the occasional requests of a quiet service count as one outage.
+     */
+    public @Nullable Instant lastFailureAt() {
+        return impact != Impact.NONE && haveFailuresPaused ? lastFailureAt : null;
+    }
+
+    /** Attributes later requests to those of the backend's servers that are up. */
+    public void setServers(List<Server> all) {
         Set<String> up =
-                row.path("servers")
-                        .valueStream()
-                        .filter(server -> server.path("state").asText().equals("up"))
-                        .map(server ->
-                                server.path("instance").asText()
-                                        + " "
-                                        + server.path("address").asText())
+                all.stream()
+                        .filter(server -> server.state() == ServerState.UP)
+                        .map(server -> server.instance() + " " + server.address())
                         .collect(Collectors.toSet());
         // The buckets share one set while the servers are unchanged.
         servers = up.equals(servers) ? servers : up;
     }
 
-    /** Continues the risk or outage in a row that an earlier process wrote. */
-    void restore(JsonNode row, long now) {
-        impact =
-                switch (row.path("failureImpact").asText()) {
-                    case "outage" -> Impact.OUTAGE;
-                    case "risk" -> Impact.RISK;
-                    default -> Impact.NONE;
-                };
+    /** Continues the risk or outage that an earlier process reported. */
+    void restore(Backend backend, long now) {
+        impact = backend.failureImpact();
         if (impact != Impact.NONE) {
-            setServers(row);
-            percent = Math.clamp(row.path("failedPercent").asInt(), 1, 100);
-            cause = row.path("failureCause").asText();
-            since = Instant.parse(row.path("failingSince").asText());
+            setServers(backend.servers());
+            percent = Math.clamp(backend.failedPercent(), 1, 100);
+            cause = backend.failureCause();
+            since = backend.failingSince();
+            lastFailureAt = backend.lastFailureAt();
+            haveFailuresPaused = lastFailureAt != null;
             // The percentage was rounded down, so assume a rate that keeps the impact.
             int failures = Math.max(percent, impact == Impact.OUTAGE ? 20 : 4);
             buckets.add(new Bucket(now - WINDOW_NANOS, 100, failures, servers));

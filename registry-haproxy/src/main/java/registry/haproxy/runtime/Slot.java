@@ -106,6 +106,11 @@ public record Slot(
         };
     }
 
+    /** Returns whether the last health check failed to open a TCP connection. */
+    public boolean isUnreachable() {
+        return checkStatus == 7 || checkStatus == 8;
+    }
+
     /**
      * Returns whether the server is not in maintenance. A server whose HAProxy {@code agent-check}
      * is enabled always counts as in service, because that check controls the server's state.

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.HaproxyReport;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
@@ -67,7 +68,7 @@ public final class ReportPublisher implements AutoCloseable {
 
     private final Path dataDir;
     private final Supplier<List<RegistryClient>> agents;
-    private final Supplier<JsonNode> report;
+    private final Supplier<HaproxyReport> report;
     private final Clock clock;
     private final Loop loop;
 
@@ -97,7 +98,7 @@ public final class ReportPublisher implements AutoCloseable {
     public ReportPublisher(
             Path dataDir,
             Supplier<List<RegistryClient>> agents,
-            Supplier<JsonNode> report,
+            Supplier<HaproxyReport> report,
             Clock clock) {
         this.clock = clock;
         this.loop = new Loop("report-publisher", clock, this::step);
@@ -163,11 +164,12 @@ public final class ReportPublisher implements AutoCloseable {
                 published = Json.mapper().createObjectNode();
             }
         }
-        ObjectNode current = bounded(report.get()).put("node", node);
+        HaproxyReport latest = report.get();
+        ObjectNode current = bounded(latest);
         if (current.equals(published) && now - publishedAt < REFRESH_INTERVAL_NANOS) {
             return;
         }
-        written = Json.write(current.deepCopy().put("reportedAt", clock.now().toString()));
+        written = Json.write(bounded(latest.publishedBy(node, clock.now())));
         String acquire = key() + "?acquire=" + session;
         String acquired = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
         if (!acquired.strip().equals("true")) {
@@ -189,8 +191,8 @@ public final class ReportPublisher implements AutoCloseable {
      * {@code errors} and {@code lastResponseAt}, which change constantly and would cause needless
      * writes.
      */
-    static ObjectNode bounded(JsonNode report) {
-        ObjectNode bounded = report.deepCopy();
+    static ObjectNode bounded(HaproxyReport report) {
+        ObjectNode bounded = Json.mapper().valueToTree(report);
         bounded.remove("errors");
         ArrayNode services = bounded.withArray("services");
         bounded.put("omittedServices", truncate(services, MAX_SERVICES));
@@ -229,7 +231,7 @@ public final class ReportPublisher implements AutoCloseable {
      * a data directory.
      */
     private String key() {
-        return UrlQuery.path("/v1/kv/registry-haproxy/", node + dataDir.toAbsolutePath());
+        return UrlQuery.path("/v1/kv/" + HaproxyReport.KV_PREFIX, node + dataDir.toAbsolutePath());
     }
 
     private byte[] put(RegistryClient agent, String path, byte[] body)
@@ -269,15 +271,11 @@ public final class ReportPublisher implements AutoCloseable {
             try {
                 RegistryClient agent = agents.get().getFirst();
                 if (ending != Ending.FAILED) {
-                    ObjectNode last =
-                            bounded(report.get())
-                                    .put("node", node)
-                                    .put("stopped", true)
-                                    .put("reportedAt", clock.now().toString());
-                    if (ending == Ending.STOPPED_WITH_HAPROXY) {
-                        last.put("serving", false);
-                    }
-                    put(agent, key() + "?acquire=" + session, Json.write(last));
+                    HaproxyReport last =
+                            report.get()
+                                    .publishedBy(node, clock.now())
+                                    .asFinal(ending == Ending.STOPPED);
+                    put(agent, key() + "?acquire=" + session, Json.write(bounded(last)));
                 }
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {

@@ -2,7 +2,6 @@ package registry.haproxy.status;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.time.DateTimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -70,8 +69,8 @@ public final class StatusMonitor implements AutoCloseable {
         this.forceReload = forceReload;
         this.loop = new Loop("status-monitor", clock, this::step);
         try {
-            errorRates.restore(board.saved(), clock.nanos());
-        } catch (IOException | UncheckedIOException | DateTimeException e) {
+            board.saved().ifPresent(saved -> errorRates.restore(saved.services(), clock.nanos()));
+        } catch (IOException | UncheckedIOException e) {
             log.warn("failed to read the last status report: error=\"{}\"", e.getMessage());
         }
     }
@@ -111,12 +110,18 @@ public final class StatusMonitor implements AutoCloseable {
         if (Thread.currentThread().isInterrupted()) {
             return Loop.UNTIL_WOKEN;
         }
-        pass.services().stream()
-                .filter(view -> lacksWriter(view, pass))
-                .forEach(view ->
-                        problems.add(
-                                view.service().key()
-                                        + ": no writer: no instance is healthy, or the writer fails HAProxy's check"));
+        List<String> withoutWriter =
+                pass.services().stream()
+                        .filter(view -> lacksWriter(view, pass))
+                        .map(view -> view.service().key())
+                        .toList();
+        String backend =
+                problems.isEmpty() && !withoutWriter.isEmpty() ? withoutWriter.getFirst() : null;
+        for (String key : withoutWriter) {
+            problems.add(
+                    key
+                            + ": no writer: no instance is healthy, or the writer fails HAProxy's check");
+        }
         if (pass.worker() == null && problems.isEmpty()) {
             // HAProxy is starting or briefly silent. A report would show every server as missing.
             return INTERVAL;
@@ -125,7 +130,7 @@ public final class StatusMonitor implements AutoCloseable {
             if (board.clearProblem()) {
                 log.info("all reconciliation problems are resolved");
             }
-        } else if (board.recordProblem(problems.getFirst(), outages.isEmpty())) {
+        } else if (board.recordProblem(problems.getFirst(), backend, outages.isEmpty())) {
             log.warn("reconciliation found problems: error=\"{}\"", String.join("; ", problems));
         }
         isReportSaved &= !board.update(pass, outages.isEmpty() && pass.isInSync(), errorRates);

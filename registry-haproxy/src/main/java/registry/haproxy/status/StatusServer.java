@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import registry.api.json.Json;
 import registry.common.client.BrowserDetector;
 import registry.common.os.TextFiles;
 
@@ -77,7 +78,7 @@ public final class StatusServer implements AutoCloseable {
                             + "IP address or an unqualified host name, such as localhost\n");
         }
         return exchange.getRequestURI().getPath().equals("/metrics")
-                ? metrics(board.latest())
+                ? metrics(Json.mapper().valueToTree(board.latest()))
                 : new Response(404, "text/plain", "not found; metrics are at /metrics\n");
     }
 

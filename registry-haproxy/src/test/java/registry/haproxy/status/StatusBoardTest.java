@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.HaproxyReport;
 import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
@@ -67,6 +68,14 @@ class StatusBoardTest {
     }
 
     private ObjectNode report(ControllerConfig config, int instanceCount, List<Slot> slots) {
+        return ReportPublisher.bounded(fullReport(config, instanceCount, slots));
+    }
+
+    private static HaproxyReport parse(JsonNode report) {
+        return Json.mapper().convertValue(report, HaproxyReport.class);
+    }
+
+    private HaproxyReport fullReport(ControllerConfig config, int instanceCount, List<Slot> slots) {
         var desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
         var servers = new ArrayList<DesiredServer>();
         for (int lastOctet = 1; lastOctet <= instanceCount; lastOctet++) {
@@ -81,9 +90,12 @@ class StatusBoardTest {
                         List.of(new SkippedInstance("n0/web", "no address")));
         desired.applyResponse(config.services().getFirst(), response, 1);
         ServiceConfig web = config.services().getFirst();
-        ObjectNode status = Json.mapper().createObjectNode().put("inSync", false);
-        status.putArray("services").add(StatusBoard.of(desired.view(web), slots, errorRates));
-        return ReportPublisher.bounded(status);
+        return new StatusBoard(directory)
+                .latest()
+                .withServices(
+                        List.of(
+                                StatusBoard.of(
+                                        desired.view(web), slots, List.of(), null, errorRates)));
     }
 
     @ParameterizedTest
@@ -95,7 +107,7 @@ class StatusBoardTest {
 
         assertThat(web().path("failedPercent").asInt()).isEqualTo(percent);
         assertThat(web().path("failingSince").textValue())
-                .isEqualTo(percent > 0 ? Instant.ofEpochSecond(4).toString() : null);
+                .isEqualTo(percent > 0 ? "1970-01-01T00:00:04.000Z" : null);
     }
 
     @Test
@@ -117,7 +129,7 @@ class StatusBoardTest {
                     new PassResult(
                             renderer, null, views, null, false, false, 0, 0, null, List.of()));
             clock.advance(Duration.ofSeconds(1));
-            assertThat(board.latest().path("services")).isEmpty();
+            assertThat(board.latest().services()).isEmpty();
 
             monitor.update(
                     new PassResult(
@@ -132,8 +144,8 @@ class StatusBoardTest {
                             "no response",
                             List.of()));
             clock.advance(Duration.ofSeconds(1));
-            assertThat(board.latest().path("services")).hasSize(1);
-            assertThat(board.latest().path("problem").asText()).isEqualTo("no response");
+            assertThat(board.latest().services()).hasSize(1);
+            assertThat(board.latest().problem()).isEqualTo("no response");
         }
     }
 
@@ -169,7 +181,7 @@ class StatusBoardTest {
                 .put("failureImpact", "outage")
                 .put("failedPercent", 100)
                 .put("failingSince", Instant.EPOCH.toString());
-        errorRates.restore(saved, 0);
+        errorRates.restore(parse(saved).services(), 0);
         report(config(1), 2, List.of(slot(1, server, 0, 2, 6)));
         sampleCounters(600, "web,BACKEND,9,9,9");
 
@@ -260,7 +272,7 @@ class StatusBoardTest {
                         """);
 
         assertThat(StatusBoard.routes(config, config.services().getFirst()))
-                .extracting(route -> route.toString().replace("\"", ""))
+                .extracting(route -> new String(Json.write(route), UTF_8).replace("\"", ""))
                 .containsExactly(
                         "{frontend:web:in,bind:[:82]}",
                         "{frontend:public,bind:[:80],hosts:[*],paths:[/shop]}",
@@ -273,11 +285,11 @@ class StatusBoardTest {
         for (int servers : List.of(1_000, 1_000, 1)) {
             ArrayNode list = status.withArray("services").addObject().putArray("servers");
             for (int i = 0; i < servers; i++) {
-                list.addObject().put("instance", "x".repeat(80));
+                list.addObject().put("instance", "x".repeat(30));
             }
         }
 
-        assertThat(ReportPublisher.bounded(status).path("services"))
+        assertThat(ReportPublisher.bounded(parse(status)).path("services"))
                 .extracting(service ->
                         service.path("servers").size() + " " + service.has("detailsOmitted"))
                 .containsExactly("1000 false", "0 true", "1 false");
@@ -360,7 +372,7 @@ class StatusBoardTest {
                     new ReportPublisher(
                             config.dataDir(),
                             () -> CatalogWatches.clients(config),
-                            () -> report(config, 1, List.of()),
+                            () -> fullReport(config, 1, List.of()),
                             Clock.SYSTEM);
             publisher.start();
             await().until(() -> store.values.containsKey(key));

@@ -1,9 +1,12 @@
 package registry.server.catalog;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.time.Instant;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
+import registry.api.HealthChange;
 import registry.api.Node;
 import registry.server.state.Deterministic;
 import registry.server.state.Op;
@@ -102,9 +105,15 @@ public sealed interface CatalogOp extends Op<Boolean> {
      *
      * @param state see {@link registry.api.HealthChange#SERVICE_STATE}
      * @param time when the service entered the state
+     * @param reason the explanation for people
      */
     @Deterministic
-    record StateChange(String service, String state, Instant time, String reason) {}
+    record StateChange(
+            String service,
+            String state,
+            Instant time,
+            String reason,
+            @JsonInclude(JsonInclude.Include.NON_NULL) HealthChange.@Nullable Code code) {}
 
     /** A command that adds changes of the services' states to the health history. */
     record RecordServiceStates(List<StateChange> changes) implements CatalogOp {

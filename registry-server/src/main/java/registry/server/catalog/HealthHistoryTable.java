@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
+import registry.api.HealthChange.Code;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.server.state.Deterministic;
@@ -81,8 +82,16 @@ public final class HealthHistoryTable {
         add(tx, tx.wallClock(), instance(node, service), "", HealthCheck.PASSING, "");
     }
 
-    static void recordInstanceRemoved(Tx tx, String node, NodeService service, String reason) {
-        add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", reason);
+    static void recordInstanceRemoved(
+            Tx tx, String node, NodeService service, List<HealthCheck> checks, boolean isWithNode) {
+        Code code = null;
+        if (isWithNode) {
+            code = Code.REMOVED_WITH_NODE;
+        } else if (checks.stream().anyMatch(check -> check.status().equals(HealthCheck.CRITICAL))) {
+            code = Code.REMOVED_WHILE_CRITICAL;
+        }
+        String reason = isWithNode ? "removed with its node" : "";
+        add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", reason, code);
     }
 
     /**
@@ -143,7 +152,7 @@ public final class HealthHistoryTable {
                     check.serviceName = change.service();
                 });
         String from = latest == null ? "healthy" : latest.to();
-        add(tx, change.time(), subject, from, change.state(), change.reason());
+        add(tx, change.time(), subject, from, change.state(), change.reason(), change.code());
     }
 
     private static void add(
@@ -153,6 +162,17 @@ public final class HealthHistoryTable {
             String from,
             String to,
             String output) {
+        add(tx, time, check, from, to, output, null);
+    }
+
+    private static void add(
+            Tx tx,
+            @Nullable Instant time,
+            HealthCheck check,
+            String from,
+            String to,
+            String output,
+            @Nullable Code code) {
         if (time == null) {
             // Imports and dry runs have no wall-clock time, so their changes are not recorded.
             return;
@@ -182,7 +202,8 @@ public final class HealthHistoryTable {
                         check.serviceName(),
                         from,
                         to,
-                        HealthChange.firstLine(output));
+                        HealthChange.firstLine(output),
+                        code);
         tx.put(CHANGES, change);
         var subjectChanges = tx.table(CHANGES).group(BY_SUBJECT, subject(change));
         if (subjectChanges.size() > MAX_PER_CHECK) {

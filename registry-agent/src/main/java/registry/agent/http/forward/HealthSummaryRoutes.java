@@ -66,18 +66,7 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
                                     reason)
                             .withId("servers")
                             .withSymptoms(List.of(Symptom.outage(Subject.SERVERS, "")));
-            byte[] json =
-                    Json.write(
-                            new HealthSummary(
-                                    problem.state(),
-                                    problem.title(),
-                                    false,
-                                    true,
-                                    0,
-                                    null,
-                                    List.of(problem),
-                                    List.of(),
-                                    List.of()));
+            byte[] json = Json.write(HealthSummary.withoutLeader(problem));
             return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
         }
         throw new ApiException(

@@ -31,6 +31,7 @@ const GUIDES = {
     node_unreachable: 'guides/troubleshooting.md#an-agent-is-unreachable',
     haproxy_no_instance: 'guides/troubleshooting.md#haproxy-returns-503',
     haproxy_certificate: 'guides/haproxy-tls.md#renew-haproxy-certificates',
+    haproxy_check_failing: 'guides/troubleshooting.md#haproxy-returns-503',
     haproxy_out_of_sync: 'guides/troubleshooting.md#haproxy-is-out-of-sync',
 };
 

@@ -1,12 +1,11 @@
 package registry.server.health.summary;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import registry.api.json.Json;
+import registry.api.HealthSummary;
 import registry.common.task.Clock;
 import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
@@ -29,7 +28,7 @@ public final class SimulatedLeader implements Proposer {
     private final StateRecorder recorder = new StateRecorder(this);
     private State state = State.empty().withFeatureLevel(Features.SUPPORTED_LEVEL);
     private List<Object> evaluatedInputs;
-    private JsonNode summary;
+    private HealthSummary summary;
 
     public SimulatedLeader(Clock clock) {
         this.clock = clock;
@@ -53,7 +52,7 @@ public final class SimulatedLeader implements Proposer {
     /**
      * Evaluates and records the cluster's health, but only every 10 seconds while nothing changes.
      */
-    public JsonNode summary() {
+    public HealthSummary summary() {
         Instant now = clock.now();
         List<Object> inputs =
                 List.of(
@@ -78,7 +77,7 @@ public final class SimulatedLeader implements Proposer {
                         state,
                         new Observations(now, servers, failedNodes, _ -> now, _ -> true),
                         "");
-        summary = Json.mapper().valueToTree(evaluator.evaluate(List.of()));
+        summary = evaluator.evaluate(List.of());
         if (hasLeader) {
             recorder.record(evaluator, now, clock.nanos());
         } else {

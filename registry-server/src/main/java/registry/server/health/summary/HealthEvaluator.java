@@ -21,6 +21,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Difference;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
@@ -129,7 +131,14 @@ final class HealthEvaluator {
         List<Problem> problems = new ArrayList<>(otherProblems);
         Map<String, NodeImpact> impacts = impactsOnServices();
         for (LoadBalancer balancer : balancers.all()) {
-            Problem problem = problemOf(balancer);
+            if (balancer.status() != LoadBalancer.Status.STOPPED) {
+                balancer.certificateProblem(observed.now()).ifPresent(problems::add);
+            }
+            if (balancer.status() == LoadBalancer.Status.REPORTING && balancer.isServing()) {
+                balancer.findProblems(this::isExplained, observed.now())
+                        .forEach(each -> problems.add(withInstanceRisks(each, balancer)));
+            }
+            Problem problem = balancer.isServing() ? null : outageOf(balancer);
             boolean isNodeGone =
                     checks.isUnreachable(balancer.node())
                             || history.removalOf(balancer.node()) != null;
@@ -248,6 +257,9 @@ final class HealthEvaluator {
                         .findFirst()
                         .map(each -> HealthMessages.advice(each.check()))
                         .orElse(List.of());
+        if (kind == Kind.INSTANCES_UNREACHABLE && cannotConnectTo(health.name())) {
+            advice = List.of(LoadBalancer.CHECK_REACHABILITY);
+        }
         return Optional.of(
                 Problem.of(kind, health.state(), health.name(), health.title(), health.detail())
                         .withAdvice(advice)
@@ -257,15 +269,16 @@ final class HealthEvaluator {
                         .withSymptoms(service.symptoms()));
     }
 
-    private @Nullable Problem problemOf(LoadBalancer balancer) {
-        if (balancer.status() == LoadBalancer.Status.RESUMING) {
-            return null;
-        } else if (balancer.isServing()) {
-            return balancer.findProblem(this::isExplained, observed.now())
-                    .map(problem -> problem.withSymptoms(reportedSymptoms(balancer)))
-                    .orElse(null);
-        }
-        List<HaproxyBackend> unserved = balancers.unservedBackends(balancer);
+    private boolean cannotConnectTo(String service) {
+        return balancers.routesTo(service).stream()
+                .filter(LoadBalancers.Route::isInEffect)
+                .flatMap(route -> route.backend().differences().stream())
+                .anyMatch(Difference::unreachable);
+    }
+
+    /** Returns the problem of an HAProxy that is not serving, or null if it has been retired. */
+    private @Nullable Problem outageOf(LoadBalancer balancer) {
+        List<Backend> unserved = balancers.unservedBackends(balancer);
         boolean isRetired =
                 balancer.status() == LoadBalancer.Status.STOPPED
                         && (balancer.report().stopped()
@@ -276,9 +289,9 @@ final class HealthEvaluator {
         Problem problem = balancer.outage();
         List<Symptom> symptoms = new ArrayList<>(problem.symptoms());
         if (balancer.status() == LoadBalancer.Status.SILENT) {
-            symptoms.addAll(balancer.symptoms(observed.now()));
+            symptoms.addAll(balancer.lastSymptoms());
         } else {
-            for (HaproxyBackend backend : unserved) {
+            for (Backend backend : unserved) {
                 String key = Keys.fold(backend.service());
                 if (!backend.isLocal()) {
                     symptoms.add(balancer.symptom(backend.displayName(), backend.routed()));
@@ -292,16 +305,19 @@ final class HealthEvaluator {
         return problem.withSymptoms(symptoms)
                 .withServices(
                         unserved.stream()
-                                .filter(HaproxyBackend::isLocal)
-                                .map(HaproxyBackend::service)
+                                .filter(Backend::isLocal)
+                                .map(Backend::service)
                                 .distinct()
                                 .toList());
     }
 
-    /** Includes the instances that only HAProxy finds down, unless their service has a problem. */
-    private List<Symptom> reportedSymptoms(LoadBalancer balancer) {
-        List<Symptom> symptoms = balancer.symptoms(observed.now());
-        for (HaproxyBackend backend : balancer.report().services()) {
+    /** Adds the instances that only HAProxy finds down, unless their service has a problem. */
+    private Problem withInstanceRisks(Problem problem, LoadBalancer balancer) {
+        if (problem.kind() != Kind.HAPROXY_CHECK_FAILING) {
+            return problem;
+        }
+        List<Symptom> symptoms = new ArrayList<>();
+        for (Backend backend : balancer.report().services()) {
             ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
             if (backend.isLocal() && service != null && service.kind() == null) {
                 service.symptoms().stream()
@@ -309,10 +325,10 @@ final class HealthEvaluator {
                         .forEach(symptoms::add);
             }
         }
-        return symptoms;
+        return problem.withSymptoms(symptoms);
     }
 
-    private boolean isExplained(HaproxyBackend backend) {
+    private boolean isExplained(Backend backend) {
         ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
         return service == null
                 || service.kind() != null

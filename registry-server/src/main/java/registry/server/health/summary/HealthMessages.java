@@ -9,6 +9,8 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Difference;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
@@ -100,7 +102,7 @@ final class HealthMessages {
     }
 
     /** Returns a phrase such as "at least 5% of requests through HAProxy". */
-    static String failureRate(HaproxyBackend backend) {
+    static String failureRate(Backend backend) {
         int percent = backend.failedPercent();
         return (percent == 100 ? "all" : "at least " + percent + "% of")
                 + " requests through HAProxy";
@@ -109,13 +111,13 @@ final class HealthMessages {
     /**
      * Returns a phrase such as " in backend primary", or "" if it would repeat the service's name.
      */
-    static String inBackend(HaproxyBackend backend) {
+    static String inBackend(Backend backend) {
         return backend.key().isEmpty() || backend.key().equals(backend.service())
                 ? ""
                 : " in backend " + backend.key();
     }
 
-    static String failingRequests(String haproxyNode, HaproxyBackend backend) {
+    static String failingRequests(String haproxyNode, Backend backend) {
         List<String> servers = backend.failingServers();
         return "%s on %s are failing%s%s%s"
                 .formatted(
@@ -127,12 +129,18 @@ final class HealthMessages {
     }
 
     /** Returns a phrase such as " (n1/web is down: can't connect)", or "" if no reason is known. */
-    static String firstDifference(HaproxyBackend backend) {
-        return backend.differences().stream()
+    static String firstDifference(Backend backend) {
+        return firstDifference(backend.differences());
+    }
+
+    static String firstDifference(List<Difference> differences) {
+        return differences.stream()
                 .limit(1)
                 .filter(first -> !first.reason().isEmpty())
                 .map(first ->
-                        " (%s is %s: %s)".formatted(first.server(), first.state(), first.reason()))
+                        " (%s is %s: %s)"
+                                .formatted(
+                                        first.server(), first.state().jsonValue(), first.reason()))
                 .collect(Collectors.joining());
     }
 

@@ -6,15 +6,18 @@ import static registry.api.HealthSummary.State.DOWN;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Difference;
+import registry.api.HaproxyReport.ServerState;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
@@ -46,6 +49,11 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
 
     private static final List<Advice> CHECK_LOG =
             List.of(new Advice("Check the log on that node", "journalctl -u registry-haproxy"));
+
+    static final Advice CHECK_REACHABILITY =
+            new Advice(
+                    "Check that the instance listens on its registered address, and that no firewall blocks HAProxy",
+                    "");
 
     String node() {
         return report.node();
@@ -86,9 +94,9 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     private Problem errorWhileServing() {
         Set<String> instances = new TreeSet<>();
         Set<String> services = new TreeSet<>();
-        for (HaproxyBackend backend : report.services()) {
-            for (HaproxyBackend.Difference difference : backend.differences()) {
-                if (difference.state().equals("missing")) {
+        for (Backend backend : report.services()) {
+            for (Difference difference : backend.differences()) {
+                if (difference.state() == ServerState.MISSING) {
                     instances.add(difference.server());
                     services.add(backend.service());
                 }
@@ -112,135 +120,234 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     }
 
     /**
-     * Returns the most important problem in a current report, or empty if there is none.
+     * Returns the problems in a current report, other than those of {@link #certificateProblem}.
+     * Each has its own ID and symptoms, so that one failure cannot hide another.
      *
      * @param isExplained whether another problem already covers the differences of a local backend
      */
-    Optional<Problem> findProblem(Predicate<HaproxyBackend> isExplained, Instant now) {
-        List<HaproxyBackend> unavailable = new ArrayList<>();
-        List<HaproxyBackend> failing = new ArrayList<>();
-        List<HaproxyBackend> differing = new ArrayList<>();
-        for (HaproxyBackend backend : report.services()) {
+    List<Problem> findProblems(Predicate<Backend> isExplained, Instant now) {
+        List<Backend> unavailable = new ArrayList<>();
+        List<Backend> failing = new ArrayList<>();
+        List<Backend> others = new ArrayList<>();
+        for (Backend backend : report.services()) {
             if (!backend.isLocal() && backend.isUnavailable()) {
                 unavailable.add(backend);
             } else if (!backend.isLocal() && backend.failedPercent() > 0) {
                 failing.add(backend);
-            } else if ((backend.stale() || !backend.differences().isEmpty())
-                    && (backend.isLocal()
-                            ? !isExplained.test(backend)
-                            : backend.backup().isEmpty())) {
-                differing.add(backend);
+            } else if (backend.isLocal() ? !isExplained.test(backend) : !backend.hasFailedOver()) {
+                others.add(backend);
             }
         }
-        Map<String, Instant> expired = new LinkedHashMap<>(report.expiringCertificates());
-        expired.values().removeIf(expiry -> !expiry.isBefore(now));
-        Instant reportedAt = report.reportedAt();
-        if (!expired.isEmpty()) {
-            return Optional.of(
-                    problem(
-                            Kind.HAPROXY_CERTIFICATE,
-                            DOWN,
-                            "has an expired certificate",
-                            HealthMessages.joinNames(expired.keySet())));
-        } else if (!failing.isEmpty() && (unavailable.isEmpty() || severity(failing) == DOWN)) {
-            return Optional.of(
-                    backendProblem(
-                            Kind.HAPROXY_ERROR,
-                            severity(failing),
-                            "has backends with failing requests",
-                            failing));
-        } else if (!unavailable.isEmpty()) {
-            return Optional.of(
-                    backendProblem(
-                            Kind.HAPROXY_NO_INSTANCE,
-                            severity(unavailable),
-                            "has backends without an available instance",
-                            unavailable));
-        } else if (report.problem() != null) {
-            return Optional.of(errorWhileServing());
-        } else if (!differing.isEmpty()) {
-            return Optional.of(
-                    backendProblem(
-                            Kind.HAPROXY_OUT_OF_SYNC,
-                            DEGRADED,
-                            "has backends that differ from the catalog",
-                            differing));
-        } else if (!report.expiringCertificates().isEmpty()) {
-            return Optional.of(
-                    problem(
-                            Kind.HAPROXY_CERTIFICATE,
-                            DEGRADED,
-                            "has a certificate that expires soon",
-                            HealthMessages.joinNames(report.expiringCertificates().keySet())));
-        } else if (!report.inSync()
-                && reportedAt != null
-                && reportedAt.isBefore(now.minus(SYNC_GRACE_PERIOD))) {
-            return Optional.of(
-                    problem(
-                                    Kind.HAPROXY_OUT_OF_SYNC,
-                                    DEGRADED,
-                                    "is out of sync",
-                                    "recent changes have not been applied")
-                            .withAdvice(CHECK_LOG)
-                            .withSince(reportedAt));
-        }
-        return Optional.empty();
+        return Stream.of(
+                        remoteProblem(
+                                Kind.HAPROXY_ERROR,
+                                "requests",
+                                "has backends with failing requests",
+                                failing),
+                        remoteProblem(
+                                Kind.HAPROXY_NO_INSTANCE,
+                                "backends",
+                                "has backends without an available instance",
+                                unavailable),
+                        syncProblem(others, now),
+                        checkProblem(others),
+                        skippedProblem(others))
+                .flatMap(Optional::stream)
+                .toList();
     }
 
-    private static HealthSummary.State severity(List<HaproxyBackend> backends) {
+    private Optional<Problem> remoteProblem(
+            Kind kind, String topic, String predicate, List<Backend> backends) {
+        return backendProblem(kind, severity(backends), predicate, backends, _ -> true)
+                .map(problem -> withTopic(problem, topic).withSymptoms(remoteSymptoms(backends)));
+    }
+
+    /** Returns the controller's error, or else the changes that HAProxy has not applied. */
+    private Optional<Problem> syncProblem(List<Backend> backends, Instant now) {
+        Predicate<Difference> isPending =
+                each -> each.state() != ServerState.DOWN && each.state() != ServerState.SKIPPED;
+        List<Backend> differing =
+                backends.stream()
+                        .filter(each ->
+                                (each.stale() && each.differences().isEmpty())
+                                        || each.differences().stream().anyMatch(isPending))
+                        .toList();
+        Optional<Problem> problem =
+                report.problem() != null
+                        ? Optional.of(errorWhileServing())
+                        : backendProblem(
+                                        Kind.HAPROXY_OUT_OF_SYNC,
+                                        DEGRADED,
+                                        "has backends that differ from the catalog",
+                                        differing,
+                                        isPending)
+                                .or(() -> delayedSyncProblem(now));
+        return problem.map(each -> each.withSymptoms(syncSymptoms()));
+    }
+
+    private Optional<Problem> delayedSyncProblem(Instant now) {
+        Instant reportedAt = report.reportedAt();
+        if (report.inSync()
+                || reportedAt == null
+                || !reportedAt.isBefore(now.minus(SYNC_GRACE_PERIOD))) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                problem(
+                                Kind.HAPROXY_OUT_OF_SYNC,
+                                DEGRADED,
+                                "is out of sync",
+                                "recent changes have not been applied")
+                        .withAdvice(CHECK_LOG)
+                        .withSince(reportedAt));
+    }
+
+    /** Returns the problem of the instances that fail only HAProxy's check, without symptoms. */
+    private Optional<Problem> checkProblem(List<Backend> backends) {
+        Predicate<Difference> isDown = each -> each.state() == ServerState.DOWN;
+        List<Backend> affected = withDifference(backends, isDown);
+        boolean isUnreachable = !withDifference(affected, Difference::unreachable).isEmpty();
+        String predicate =
+                (isUnreachable ? "cannot connect to" : "cannot use")
+                        + " instances that pass their checks";
+        return backendProblem(Kind.HAPROXY_CHECK_FAILING, DEGRADED, predicate, affected, isDown)
+                .map(problem ->
+                        withTopic(problem, "checks")
+                                .withAdvice(isUnreachable ? List.of(CHECK_REACHABILITY) : List.of())
+                                .withSymptoms(List.of()));
+    }
+
+    private Optional<Problem> skippedProblem(List<Backend> backends) {
+        Predicate<Difference> isSkipped = each -> each.state() == ServerState.SKIPPED;
+        List<Backend> affected = withDifference(backends, isSkipped);
+        return backendProblem(
+                        Kind.HAPROXY_OUT_OF_SYNC,
+                        DEGRADED,
+                        "has skipped instances",
+                        affected,
+                        isSkipped)
+                .map(problem ->
+                        withTopic(problem, "skipped").withSymptoms(skippedSymptoms(affected)));
+    }
+
+    /** Returns the problem of the certificates that have expired or will expire soon. */
+    Optional<Problem> certificateProblem(Instant now) {
+        List<String> expired = new ArrayList<>();
+        List<String> expiring = new ArrayList<>();
+        List<Symptom> symptoms = new ArrayList<>();
+        report.expiringCertificates()
+                .forEach((file, expiry) -> {
+                    (expiry.isBefore(now) ? expired : expiring).add(file);
+                    symptoms.add(symptom(file, expiry.isBefore(now)));
+                });
+        if (symptoms.isEmpty()) {
+            return Optional.empty();
+        }
+        String soon = HealthMessages.joinNames(expiring);
+        Problem problem =
+                expired.isEmpty()
+                        ? problem(
+                                Kind.HAPROXY_CERTIFICATE,
+                                DEGRADED,
+                                "has a certificate that expires soon",
+                                soon)
+                        : problem(
+                                Kind.HAPROXY_CERTIFICATE,
+                                DOWN,
+                                "has an expired certificate",
+                                HealthMessages.joinNames(expired)
+                                        + (expiring.isEmpty() ? "" : "; expiring soon: " + soon));
+        return Optional.of(withTopic(problem, "certificates").withSymptoms(symptoms));
+    }
+
+    private static List<Backend> withDifference(
+            List<Backend> backends, Predicate<Difference> matches) {
+        return backends.stream()
+                .filter(each -> each.differences().stream().anyMatch(matches))
+                .toList();
+    }
+
+    private static Problem withTopic(Problem problem, String topic) {
+        return problem.withId(problem.id() + ":" + topic);
+    }
+
+    private static HealthSummary.State severity(List<Backend> backends) {
         return backends.stream().anyMatch(LoadBalancer::affectsClients) ? DOWN : DEGRADED;
     }
 
-    private static boolean affectsClients(HaproxyBackend backend) {
+    private static boolean affectsClients(Backend backend) {
         return backend.hasRequestOutage()
-                || backend.isUnavailable() && backend.routed() && !backend.published();
+                || (backend.isUnavailable() && backend.routed() && !backend.published());
     }
 
-    /**
-     * Returns the symptoms of the last report. They do not depend on the problem that {@link
-     * #findProblem} selects, so one failure cannot hide another.
-     */
-    List<Symptom> symptoms(Instant now) {
-        List<Symptom> symptoms = new ArrayList<>();
-        String error = report.problem();
-        // An error about a backend without a server, such as a missing writer, repeats its outage.
-        if (error != null
-                && report.services().stream()
-                        .noneMatch(each ->
-                                each.isUnavailable() && error.startsWith(each.key() + ": "))) {
-            symptoms.add(symptom("error", false));
-        } else if (error == null && !report.inSync()) {
-            symptoms.add(symptom("sync", false));
+    /** Returns the symptoms in the last report of a controller that has stopped reporting. */
+    List<Symptom> lastSymptoms() {
+        return Stream.of(
+                        syncSymptoms(),
+                        remoteSymptoms(report.services()),
+                        skippedSymptoms(report.services()))
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    private List<Symptom> syncSymptoms() {
+        if (report.problem() == null) {
+            return report.inSync() ? List.of() : List.of(symptom("sync", false));
         }
-        report.expiringCertificates()
-                .forEach((file, expiry) -> symptoms.add(symptom(file, expiry.isBefore(now))));
-        for (HaproxyBackend backend : report.services()) {
-            if (!backend.isLocal() && affectsClients(backend)) {
+        // An error about a backend without a server, such as a missing writer, repeats its outage.
+        boolean repeatsOutage =
+                report.services().stream()
+                        .anyMatch(each ->
+                                each.isUnavailable() && each.key().equals(report.problemBackend()));
+        return repeatsOutage ? List.of() : List.of(symptom("error", false));
+    }
+
+    private List<Symptom> remoteSymptoms(List<Backend> backends) {
+        List<Symptom> symptoms = new ArrayList<>();
+        for (Backend backend : backends) {
+            if (backend.isLocal()) {
+                continue;
+            }
+            if (affectsClients(backend)) {
                 symptoms.add(symptom(backend.displayName(), true));
-            } else if (!backend.isLocal()
-                    && (backend.hasRequestRisk()
-                            || backend.isUnavailable() && !backend.published())) {
+            } else if (backend.hasRequestRisk()
+                    || (backend.isUnavailable() && !backend.published())) {
                 symptoms.add(symptom(backend.displayName(), false));
             }
-            backend.differences().stream()
-                    .filter(each -> each.state().equals("skipped"))
-                    .forEach(each -> symptoms.add(symptom(each.server(), false)));
         }
         return symptoms;
+    }
+
+    private List<Symptom> skippedSymptoms(List<Backend> backends) {
+        return backends.stream()
+                .flatMap(backend -> backend.differences().stream())
+                .filter(each -> each.state() == ServerState.SKIPPED)
+                .map(each -> symptom(each.server(), false))
+                .toList();
     }
 
     Symptom symptom(String part, boolean isOutage) {
         return new Symptom(Subject.HAPROXY, node(), part, isOutage);
     }
 
-    private Problem backendProblem(
-            Kind kind, HealthSummary.State state, String predicate, List<HaproxyBackend> backends) {
-        List<String> details =
-                backends.stream()
-                        .map(each -> each.displayName() + HealthMessages.firstDifference(each))
-                        .toList();
-        return problem(kind, state, predicate, HealthMessages.joinNames(details))
-                .withServices(backends.stream().map(HaproxyBackend::service).distinct().toList());
+    /** Returns empty if there are no backends. Each is named with its first relevant difference. */
+    private Optional<Problem> backendProblem(
+            Kind kind,
+            HealthSummary.State state,
+            String predicate,
+            List<Backend> backends,
+            Predicate<Difference> isRelevant) {
+        if (backends.isEmpty()) {
+            return Optional.empty();
+        }
+        List<String> details = new ArrayList<>();
+        for (Backend backend : backends) {
+            List<Difference> relevant = backend.differences().stream().filter(isRelevant).toList();
+            details.add(backend.displayName() + HealthMessages.firstDifference(relevant));
+        }
+        return Optional.of(
+                problem(kind, state, predicate, HealthMessages.joinNames(details))
+                        .withServices(backends.stream().map(Backend::service).distinct().toList()));
     }
 
     private Problem problem(Kind kind, HealthSummary.State state, String predicate, String detail) {

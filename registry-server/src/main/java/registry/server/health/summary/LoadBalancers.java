@@ -9,6 +9,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.KvPair;
@@ -19,9 +21,6 @@ import registry.server.state.State;
 
 /** The HAProxy instances that have published a report, and the services that they route to. */
 final class LoadBalancers {
-    /** The KV prefix under which registry-haproxy publishes its status reports. */
-    private static final String REPORT_PREFIX = "registry-haproxy/";
-
     /** How long registry-haproxy has to resume reporting after it or its agent is restarted. */
     private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(10);
 
@@ -35,7 +34,7 @@ final class LoadBalancers {
     private static final Duration RENEW_TIMEOUT = Duration.ofSeconds(13);
 
     /** A backend for a service of this datacenter. */
-    record Route(LoadBalancer balancer, HaproxyBackend backend) {
+    record Route(LoadBalancer balancer, Backend backend) {
         /**
          * Returns whether the backend's last report still counts, which it does until HAProxy
          * stops.
@@ -57,12 +56,12 @@ final class LoadBalancers {
         this.state = state;
         this.history = history;
         this.observed = observed;
-        for (KvPair pair : KvTable.list(state, REPORT_PREFIX)) {
-            HaproxyReport.of(pair).forEach(report -> add(pair, report));
+        for (KvPair pair : KvTable.list(state, HaproxyReport.KV_PREFIX)) {
+            HaproxyReport.of(pair).ifPresent(report -> add(pair, report));
         }
         for (LoadBalancer balancer : all) {
             balancer.report().services().stream()
-                    .filter(HaproxyBackend::isLocal)
+                    .filter(Backend::isLocal)
                     .forEach(backend ->
                             routes.computeIfAbsent(
                                             Keys.fold(backend.service()), _ -> new ArrayList<>())
@@ -154,7 +153,7 @@ final class LoadBalancers {
     }
 
     /** Returns the backends of an HAProxy that no serving HAProxy has. */
-    List<HaproxyBackend> unservedBackends(LoadBalancer balancer) {
+    List<Backend> unservedBackends(LoadBalancer balancer) {
         Set<String> served =
                 all.stream()
                         .filter(LoadBalancer::isServing)

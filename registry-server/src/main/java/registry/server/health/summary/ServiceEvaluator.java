@@ -17,7 +17,9 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport.Backend;
 import registry.api.HealthChange;
+import registry.api.HealthChange.Code;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.ServiceState;
@@ -44,10 +46,6 @@ final class ServiceEvaluator {
     /** How long a service or an HAProxy that has disappeared is reported as a problem. */
     static final Duration DISAPPEARANCE_TTL = Duration.ofDays(1);
 
-    // The reasons that the history gives when a disappearance stops being a problem.
-    static final String DISMISSED = "dismissed";
-    static final String EXPIRED = "expired";
-
     /**
      * The maximum age of a deregistration that counts as the start of a new problem. If it is
      * older, the problem started later, when an HAProxy was configured to route to the service.
@@ -68,6 +66,7 @@ final class ServiceEvaluator {
      *     of nodes and load balancers explain its state
      * @param reason the explanation for the history. It names no nodes, because a token can read
      *     the entry without having access to each node.
+     * @param code the code for the history, or null
      * @param departedNode the node with which the last instance left, or an empty string
      * @param unhealthy see {@link CheckEvaluator.Result#unhealthy}
      */
@@ -76,6 +75,7 @@ final class ServiceEvaluator {
             ServiceState byChecks,
             @Nullable Kind kind,
             String reason,
+            @Nullable Code code,
             List<CheckEvaluator.Failure> failures,
             String departedNode,
             Set<String> unhealthy,
@@ -136,6 +136,7 @@ final class ServiceEvaluator {
                 describe(checks, byChecks),
                 verdict.kind() != null ? verdict.kind() : byChecks.kind(),
                 isNew ? NEVER_PASSED : verdict.reason(),
+                isNew ? Code.NEVER_PASSED : null,
                 checks.failures(),
                 "",
                 checks.unhealthy(),
@@ -168,7 +169,7 @@ final class ServiceEvaluator {
      */
     private boolean isNew(String service, boolean mayBeNew) {
         HealthChange present = history.presentState(service);
-        if (present != null && present.output().equals(NEVER_PASSED)) {
+        if (present != null && present.code() == Code.NEVER_PASSED) {
             return true;
         }
         HealthChange loss = history.lastLoss(service);
@@ -220,7 +221,7 @@ final class ServiceEvaluator {
     private static @Nullable Verdict byHaproxy(
             List<LoadBalancers.Route> routes, List<LoadBalancers.Route> current) {
         for (LoadBalancers.Route route : current) {
-            HaproxyBackend backend = route.backend();
+            Backend backend = route.backend();
             if (backend.isUnavailable() && !isUnused(route, current)) {
                 String detail =
                         "HAProxy on %s has no available instance%s%s"
@@ -247,7 +248,7 @@ final class ServiceEvaluator {
                                         .thenComparingInt(route -> route.backend().failedPercent()))
                         .orElse(null);
         if (failing != null) {
-            HaproxyBackend backend = failing.backend();
+            Backend backend = failing.backend();
             return new Verdict(
                     backend.hasRequestOutage() ? DOWN : DEGRADED,
                     Kind.REQUESTS_FAILING,
@@ -272,7 +273,7 @@ final class ServiceEvaluator {
      * while another backend serves the service.
      */
     private static boolean isUnused(LoadBalancers.Route route, List<LoadBalancers.Route> current) {
-        HaproxyBackend backend = route.backend();
+        Backend backend = route.backend();
         boolean isServed =
                 current.stream()
                         .filter(other -> other.balancer().node().equals(route.balancer().node()))
@@ -288,8 +289,7 @@ final class ServiceEvaluator {
      */
     @Nullable Service evaluateAbsent(String key) {
         HealthChange removal = history.registration(key);
-        boolean leftWithNode =
-                removal != null && removal.output().equals(HealthChange.REMOVED_WITH_NODE);
+        boolean leftWithNode = removal != null && removal.code() == Code.REMOVED_WITH_NODE;
         List<LoadBalancers.Route> routes =
                 balancers.routesTo(key).stream()
                         .filter(route -> route.balancer().status() != LoadBalancer.Status.STOPPED)
@@ -338,6 +338,7 @@ final class ServiceEvaluator {
                 absent,
                 departedNode.isEmpty() ? Kind.NO_INSTANCES : null,
                 isNew ? NEVER_PASSED : reason,
+                isNew ? Code.NEVER_PASSED : null,
                 List.of(),
                 departedNode,
                 Set.of(),
@@ -350,7 +351,7 @@ final class ServiceEvaluator {
         HealthChange removal = history.registration(service);
         return recorded != null
                 && recorded.to().isEmpty()
-                && (recorded.output().equals(DISMISSED) || recorded.output().equals(EXPIRED))
+                && (recorded.code() == Code.DISMISSED || recorded.code() == Code.EXPIRED)
                 && (removal == null || removal.id().compareTo(recorded.id()) < 0);
     }
 
@@ -389,11 +390,12 @@ final class ServiceEvaluator {
      * empty unless every backend has failed over.
      */
     private static Set<String> backups(List<LoadBalancers.Route> routes) {
-        Set<String> backups =
-                routes.stream()
-                        .map(route -> route.backend().backup())
-                        .collect(Collectors.toCollection(TreeSet::new));
-        return backups.contains("") ? Set.of() : backups;
+        if (!routes.stream().allMatch(route -> route.backend().hasFailedOver())) {
+            return Set.of();
+        }
+        return routes.stream()
+                .map(route -> route.backend().backup())
+                .collect(Collectors.toCollection(TreeSet::new));
     }
 
     /** Returns the earliest of the times that are not null, or null if there is none. */

@@ -13,6 +13,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.HealthChange;
+import registry.api.HealthChange.Code;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
@@ -75,7 +76,12 @@ final class StateRecorder {
                     && confirmed.size() < MAX_CHANGES) {
                 Instant time = Collections.min(List.of(first.change().time(), change.time()));
                 confirmed.add(
-                        new StateChange(change.service(), change.state(), time, change.reason()));
+                        new StateChange(
+                                change.service(),
+                                change.state(),
+                                time,
+                                change.reason(),
+                                change.code()));
             } else if (change.service().length() <= MAX_NAME_LENGTH) {
                 found.put(change.service(), first);
             }
@@ -103,16 +109,18 @@ final class StateRecorder {
                                 health.name(),
                                 health.state().jsonValue(),
                                 clamp(time, recorded, now),
-                                HealthChange.firstLine(service.reason())));
+                                HealthChange.firstLine(service.reason()),
+                                service.code()));
             }
         }
         for (HealthChange recorded : evaluation.history().states()) {
             String name = recorded.serviceName();
             if (isWorse(recorded.to(), HEALTHY)
                     && !evaluation.services().containsKey(Keys.fold(name))) {
-                String reason =
-                        evaluation.hasExpired(name) ? ServiceEvaluator.EXPIRED : "deregistered";
-                changes.add(new StateChange(name, "", now, reason));
+                changes.add(
+                        evaluation.hasExpired(name)
+                                ? new StateChange(name, "", now, "expired", Code.EXPIRED)
+                                : new StateChange(name, "", now, "deregistered", null));
             }
         }
         return changes;
@@ -153,7 +161,8 @@ final class StateRecorder {
                             .map(name -> evaluation.services().get(Keys.fold(name)))
                             .filter(service -> service != null && service.health().instances() == 0)
                             .map(service -> service.health().name())
-                            .map(name -> new StateChange(name, "", now, ServiceEvaluator.DISMISSED))
+                            .map(name ->
+                                    new StateChange(name, "", now, "dismissed", Code.DISMISSED))
                             .toList());
         }
         if (problem.subject() != Subject.SERVICE) {

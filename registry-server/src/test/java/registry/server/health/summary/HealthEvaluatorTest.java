@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -374,6 +376,73 @@ class HealthEvaluatorTest {
                         problemAfterReport(
                                 "\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
                 .startsWith("HAProxy on lb is out of sync: ");
+    }
+
+    /** Every combination of independent faults gives exactly the problems of its faults. */
+    @Test
+    void reportsIndependentProblemsOfOneHaproxySeparately() {
+        register("web@a=passing db@a=passing");
+        String local =
+                "{\"service\":\"%s\",\"up\":1,\"differences\":[{\"server\":\"a/%1$s\",\"state\":\"%s\"}]}";
+        String remote = "{\"service\":\"%s\",\"datacenter\":\"dc2\",%s}";
+        List<String> faults =
+                List.of(
+                        "\"problem\":\"rejected\",",
+                        "\"expiringCertificates\":{\"/a.pem\":\"2999-01-01T00:00:00Z\"},",
+                        local.formatted("web", "down"),
+                        local.formatted("db", "skipped"),
+                        remote.formatted("x", "\"up\":0"),
+                        remote.formatted(
+                                "y", "\"up\":1,\"failedPercent\":5,\"failureImpact\":\"risk\""));
+        List<Problem> alone =
+                faults.stream().map(fault -> problemsWith(List.of(fault)).getFirst()).toList();
+        assertThat(alone).map(Problem::id).doesNotHaveDuplicates();
+        assertThat(alone).allMatch(problem -> problem.symptoms().size() == 1);
+
+        for (int mask = 0; mask < 1 << faults.size(); mask++) {
+            int[] selected = BitSet.valueOf(new long[] {mask}).stream().toArray();
+            assertThat(problemsWith(IntStream.of(selected).mapToObj(faults::get).toList()))
+                    .containsExactlyInAnyOrderElementsOf(
+                            IntStream.of(selected).mapToObj(alone::get).toList());
+        }
+    }
+
+    private List<Problem> problemsWith(List<String> faults) {
+        var byType =
+                faults.stream().collect(Collectors.partitioningBy(each -> each.startsWith("{")));
+        problemAfterReport(
+                "\"serving\":true,\"inSync\":true," + String.join("", byType.get(false)),
+                String.join(",", byType.get(true)));
+        return summary().problems().stream().map(each -> each.withSince(null)).toList();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, true", "1, true", "0, false", "1, false"})
+    void suggestsListenAddressAndFirewallOnlyIfHaproxyCannotConnect(int up, boolean unreachable) {
+        register("web@a=passing web@b=passing");
+        problemAfterReport(
+                "",
+                """
+                {"service":"web","up":%d,"differences":[{"server":"a/web","state":"down","unreachable":%s}]}
+                """
+                        .formatted(up, unreachable));
+
+        assertThat(summary().problems()).hasSize(1);
+        assertThat(advice(summary().problems().getFirst()).contains("firewall"))
+                .isEqualTo(unreachable);
+    }
+
+    @Test
+    void reportsUnknownValuesOfNewerControllerAsDegraded() {
+        register("web@a=passing");
+        String row = "{\"service\":\"web\",\"up\":1,%s}";
+
+        assertThat(problemAfterReport("", row.formatted("\"differences\":[{\"state\":\"new\"}]")))
+                .contains("differ from the catalog");
+        assertThat(
+                        problemAfterReport(
+                                "", row.formatted("\"failedPercent\":5,\"failureImpact\":\"new\"")))
+                .startsWith("web is degraded");
     }
 
     @Test

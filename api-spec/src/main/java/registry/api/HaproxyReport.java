@@ -1,0 +1,291 @@
+package registry.api;
+
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonValue;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies.LowerCamelCaseStrategy;
+import com.fasterxml.jackson.databind.annotation.JsonNaming;
+import java.io.UncheckedIOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
+import registry.api.json.LowercaseEnums;
+
+/**
+ * The status report of registry-haproxy, which it writes to {@code status.json} and publishes in
+ * the KV store. {@code docs/reference/haproxy.md} describes the fields.
+ *
+ * @param node the node of the controller. Like {@code reportedAt}, it is set only in the KV store.
+ * @param stopped whether this is the final report of a process that stopped normally
+ * @param problemBackend the key of the backend whose lack of a server is the {@code problem}
+ */
+@JsonNaming(LowerCamelCaseStrategy.class)
+public record HaproxyReport(
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) String node,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Instant reportedAt,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean stopped,
+        long pid,
+        boolean inSync,
+        boolean serving,
+        @Nullable String problem,
+        @Nullable Instant problemSince,
+        @Nullable String problemBackend,
+        @Nullable String lastError,
+        @Nullable Instant lastErrorAt,
+        long errors,
+        long changes,
+        long desiredVersion,
+        long loadedVersion,
+        long reloads,
+        @Nullable Instant lastReloadAt,
+        @Nullable String statsPage,
+        List<String> unpublishedServices,
+        Map<String, Instant> expiringCertificates,
+        List<Backend> services) {
+    /** The KV prefix of the reports. The node and the data directory follow it. */
+    public static final String KV_PREFIX = "registry-haproxy/";
+
+    /** Returns the report in a KV entry, or empty if another client has written something else. */
+    public static Optional<HaproxyReport> of(KvPair pair) {
+        try {
+            return Optional.ofNullable(pair.value())
+                    .map(value -> Json.read(value, HaproxyReport.class))
+                    .filter(report -> !report.node().isEmpty());
+        } catch (UncheckedIOException notAReport) {
+            return Optional.empty();
+        }
+    }
+
+    /** Returns whether HAProxy was serving requests at the time of this report. */
+    public boolean wasServing() {
+        return serving || (problem == null && !stopped);
+    }
+
+    /** Returns a copy for the KV store. */
+    public HaproxyReport publishedBy(String node, @Nullable Instant reportedAt) {
+        return copy(node, reportedAt, stopped, serving, services);
+    }
+
+    /** Returns a copy that is the final report of its process. */
+    public HaproxyReport asFinal(boolean keepsServing) {
+        return copy(node, reportedAt, true, serving && keepsServing, services);
+    }
+
+    public HaproxyReport withServices(List<Backend> services) {
+        return copy(node, reportedAt, stopped, serving, services);
+    }
+
+    private HaproxyReport copy(
+            String node,
+            @Nullable Instant reportedAt,
+            boolean stopped,
+            boolean serving,
+            List<Backend> services) {
+        return new HaproxyReport(
+                node,
+                reportedAt,
+                stopped,
+                pid,
+                inSync,
+                serving,
+                problem,
+                problemSince,
+                problemBackend,
+                lastError,
+                lastErrorAt,
+                errors,
+                changes,
+                desiredVersion,
+                loadedVersion,
+                reloads,
+                lastReloadAt,
+                statsPage,
+                unpublishedServices,
+                expiringCertificates,
+                services);
+    }
+
+    /**
+     * One backend of HAProxy.
+     *
+     * @param datacenter the datacenter of the service, or null for the local one
+     * @param backup the service or datacenter to which HAProxy has failed over, or null
+     * @param error the error of the last catalog query, or null if it succeeded
+     */
+    @JsonNaming(LowerCamelCaseStrategy.class)
+    public record Backend(
+            String key,
+            String service,
+            @Nullable String datacenter,
+            int instances,
+            int up,
+            int down,
+            int drained,
+            int skipped,
+            boolean stale,
+            @Nullable Instant lastResponseAt,
+            @Nullable String error,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> unresolvedHosts,
+            boolean published,
+            boolean routed,
+            @Nullable String backup,
+            int failedPercent,
+            Impact failureImpact,
+            String failureCause,
+            @Nullable Instant failingSince,
+            @Nullable Instant lastFailureAt,
+            List<String> failingServers,
+            List<Difference> differences,
+            List<Server> servers,
+            List<Route> routes) {
+        public Backend {
+            failureImpact = Objects.requireNonNullElse(failureImpact, Impact.NONE);
+        }
+
+        @JsonIgnore
+        public boolean isLocal() {
+            return datacenter == null || datacenter.isEmpty();
+        }
+
+        public boolean hasFailedOver() {
+            return backup != null && !backup.isEmpty();
+        }
+
+        /** Returns whether HAProxy has no server for the backend's requests, not even a backup. */
+        @JsonIgnore
+        public boolean isUnavailable() {
+            return up == 0 && (!stale || !downServers().isEmpty()) && !hasFailedOver();
+        }
+
+        public boolean hasRequestOutage() {
+            return failureImpact == Impact.OUTAGE;
+        }
+
+        public boolean hasRequestRisk() {
+            return failureImpact != Impact.NONE;
+        }
+
+        /** Returns the instances that fail HAProxy's own check, each as {@code NODE/ID}. */
+        public List<String> downServers() {
+            return differences.stream()
+                    .filter(each -> each.state() == ServerState.DOWN)
+                    .map(Difference::server)
+                    .toList();
+        }
+
+        /** Returns the name for messages, such as "web" or "web in dc2". */
+        public String displayName() {
+            return service + (isLocal() ? "" : " in " + datacenter);
+        }
+
+        /** Returns a copy in which no request has failed. */
+        public Backend withoutFailures() {
+            return new Backend(
+                    key,
+                    service,
+                    datacenter,
+                    instances,
+                    up,
+                    down,
+                    drained,
+                    skipped,
+                    stale,
+                    lastResponseAt,
+                    error,
+                    unresolvedHosts,
+                    published,
+                    routed,
+                    backup,
+                    0,
+                    Impact.NONE,
+                    "",
+                    null,
+                    null,
+                    List.of(),
+                    differences,
+                    servers,
+                    routes);
+        }
+    }
+
+    /** What failed requests mean for clients, from least to most severe. */
+    public enum Impact {
+        NONE,
+        RISK,
+        OUTAGE;
+
+        /** Parses an impact. One that only a newer version knows counts as a risk. */
+        @JsonCreator
+        public static Impact of(String value) {
+            return LowercaseEnums.parse(value, RISK);
+        }
+
+        @JsonValue
+        public String jsonValue() {
+            return LowercaseEnums.format(this);
+        }
+    }
+
+    /** The state of an instance in HAProxy. */
+    public enum ServerState {
+        UP,
+        DRAINED,
+        /** The instance fails HAProxy's own check. */
+        DOWN,
+        /** The instance is not in HAProxy yet. */
+        MISSING,
+        /** The server is in HAProxy, but no longer in the catalog. */
+        EXTRA,
+        /** The instance has no usable address. */
+        SKIPPED,
+        /** A state that only a newer version knows. */
+        OTHER;
+
+        @JsonCreator
+        public static ServerState of(String value) {
+            return LowercaseEnums.parse(value, OTHER);
+        }
+
+        @JsonValue
+        public String jsonValue() {
+            return LowercaseEnums.format(this);
+        }
+    }
+
+    /**
+     * A server whose state in HAProxy differs from the catalog.
+     *
+     * @param server the instance as {@code NODE/ID}, or the name of an extra server
+     * @param reason the explanation for people, which may be empty
+     * @param unreachable whether HAProxy's check could not open a connection
+     */
+    @JsonNaming(LowerCamelCaseStrategy.class)
+    public record Difference(
+            String server, String address, ServerState state, String reason, boolean unreachable) {
+        public Difference {
+            state = Objects.requireNonNullElse(state, ServerState.OTHER);
+        }
+    }
+
+    /** The HAProxy server of an instance. */
+    @JsonNaming(LowerCamelCaseStrategy.class)
+    public record Server(
+            String name, String instance, String address, ServerState state, int weight) {
+        public Server {
+            state = Objects.requireNonNullElse(state, ServerState.OTHER);
+        }
+    }
+
+    /** A frontend that sends requests to a backend. Without hosts and paths, it is the default. */
+    @JsonNaming(LowerCamelCaseStrategy.class)
+    public record Route(
+            String frontend,
+            List<String> bind,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> hosts,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> paths) {}
+}
