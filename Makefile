@@ -33,8 +33,9 @@ NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=w
 STEP := python3 dev/test/test-step.py
 # The tags of the tests that gate no change. docs/internals/testing.md describes all tags.
 LONG := soak,bench
-# The slow unit tests spend much of their time waiting, so four JVMs help even on a host with fewer cores.
-MORE_FORKS := -Dtest.forks=4
+# The agents of a test exit before the C2 compiler pays off. The busy site and `make soak` run the agents with it.
+QUICK_AGENTS := -Dregistry.javaOptions=-XX:TieredStopAtLevel=1
+INTEGRATION = $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(QUICK_AGENTS)
 ONLY := $(if $(M),-pl $(M) -am)
 TEST := $(if $(T),-Dtest='$(T)')
 IT := $(if $(T),-Dit.test='$(T)')
@@ -49,7 +50,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-rest test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test verify verify-unit verify-integration verify-site test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -78,23 +79,29 @@ test: ## run the unit tests, simulations, conformance tests and one cluster test
 	@$(STEP) unit $(MVN) package -Dregistry.excludedGroups=$(LONG),verify
 	@$(MAKE) -s build PACKAGED=yes AOT=no
 	@echo "running the conformance tests and a cluster test"
-	@# The agents exit before the C2 compiler pays off.
-	@$(STEP) core $(MVN) -pl it-tests -am verify -DskipUnitTests -Denforcer.skip -Dgroups=core -Dregistry.javaOptions=-XX:TieredStopAtLevel=1
+	@$(STEP) core $(MVN) -pl it-tests -am verify -DskipUnitTests -Denforcer.skip -Dgroups=core $(QUICK_AGENTS)
 	@$(STEP) --total
 
-verify: test ## run everything that gates a change; installs its programs, and some tests need root
-	@$(MAKE) -s verify-rest
+# The GitHub workflow runs each of these targets as a separate job. `make -k verify` continues after a failed target.
+verify: ## run everything that gates a change; installs its programs, and some tests need root
+	@rm -rf target/test-reports
+	@$(MAKE) -s -j1 lint verify-unit verify-integration verify-site
+	@$(STEP) --total
 
-# The part of `make verify` that `make test` does not run. It repeats the `core` tests with the AOT caches.
-verify-rest: test-programs lint build
-	@echo "running the unit tests that are slow or need other programs"
-	@$(STEP) unit-verify $(MVN) test $(MORE_FORKS) -Dgroups=verify
+# The phase is `package`, as in the other targets. With `test`, the class paths would change and Maven would recompile.
+verify-unit: test-programs
+	@echo "compiling and running all unit tests (the first build also downloads 200 MB)"
+	@$(STEP) unit $(MVN) package
+	@$(MAKE) -s build PACKAGED=yes AOT=no
+
+verify-integration: test-programs build
 	@sh dev/install/earlier.sh target/earlier
-	@echo "running the integration tests (about 25 minutes on two cores)"
-	@$(STEP) integration $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests
+	@echo "running the integration tests (about 20 minutes on two cores)"
+	@$(STEP) integration $(INTEGRATION)
+
+verify-site: test-programs build
 	@echo "running the busy site (about three minutes)"
 	@dev/bench/bench-site.py --short
-	@$(STEP) --total
 
 # Consul and ntfy come from conda-forge. If one cannot be installed, its tests are skipped.
 test-programs:
@@ -111,15 +118,15 @@ unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
 
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/install/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: about 25 minutes on two cores")
-	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
+	@$(if $(T),:,echo "running the integration tests: about 20 minutes on two cores")
+	@$(INTEGRATION) $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## run the long randomized tests
 	@sh dev/install/test-programs.sh soak
 	@echo "SEED=$(SEED)"
 	@sh dev/install/earlier.sh target/earlier
 	@# The simulations run long enough for the C2 compiler to pay off.
-	@$(MVN) -pl registry-agent -am test $(MORE_FORKS) -Dtest.compilerLevel=4 $(SOAK) $(TEST)
+	@$(MVN) -pl registry-agent -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
 	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
 	@$(if $(T),:,$(FUZZ))
 

@@ -15,6 +15,11 @@
     <test.forks>2</test.forks>
   </properties>
 
+  <properties>
+    <!-- The tests with HAProxy spend much of their time waiting, so four JVMs help even on a host with fewer cores. -->
+    <test.forks>4</test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>registry</groupId>

@@ -24,7 +24,8 @@ jobs:
     timeout-minutes: 300
     container:
       image: debian:${{ matrix.debian }}
-      options: --privileged
+      # Without --init, nothing reaps orphaned processes, and the tests would consider killed ones alive.
+      options: --privileged --init
     steps:
       - name: Install the build tools
         run: >
@@ -46,6 +47,12 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: 22
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          # Maven uses the home directory from /etc/passwd, not the $HOME that GitHub sets.
+          path: /root/.m2/repository
+          key: maven-scheduled-${{ strategy.job-index }}-${{ hashFiles('**/pom.xml') }}
+          restore-keys: maven-scheduled-${{ strategy.job-index }}-
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ${{ matrix.command }}
       - if: failure()

@@ -9,13 +9,20 @@ permissions:
   contents: read
 
 jobs:
+  # Together, these jobs run the same targets as .ci/run.
   test:
+    name: make ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [lint, verify-unit, verify-integration, verify-site]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The tests create network namespaces and mount file systems, which requires privileges. The UI tests use Debian's Chromium.
     container:
       image: debian:13
-      options: --privileged
+      # Without --init, nothing reaps orphaned processes, and the tests would consider killed ones alive.
+      options: --privileged --init
     steps:
       - name: Install the build tools
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git make maven python3
@@ -34,8 +41,24 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          # Maven uses the home directory from /etc/passwd, not the $HOME that GitHub sets.
+          path: /root/.m2/repository
+          key: maven-${{ matrix.target }}-${{ hashFiles('**/pom.xml') }}
+          restore-keys: maven-${{ matrix.target }}-
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      # GitHub sets CI=true, so a skipped test fails the job.
+      - run: make ${{ matrix.target }}
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: reports-${{ matrix.target }}-${{ github.run_attempt }}
+          if-no-files-found: ignore
+          path: |
+            target/test-reports
+            it-tests/target/conformance-*.txt
+            it-tests/target/mix-logs
 
   # Builds the images from the source tree, as docs/guides/containers.md describes.
   compose:

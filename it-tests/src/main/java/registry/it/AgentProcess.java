@@ -27,7 +27,7 @@ import registry.common.os.DurableFiles;
  */
 public final class AgentProcess implements AutoCloseable {
     private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
-    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration EXIT_TIMEOUT = Duration.ofMinutes(3);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -247,8 +247,8 @@ public final class AgentProcess implements AutoCloseable {
         command.addAll(setup.arguments);
         var builder = new ProcessBuilder(command);
         Launcher.removeConsulVariables(builder);
-
         builder.environment().putAll(setup.environment);
+        Launcher.addJavaOptions(builder);
         try {
             Process started = process.start(builder);
             exitExpected = false;

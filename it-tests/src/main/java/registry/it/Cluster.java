@@ -99,7 +99,7 @@ public final class Cluster implements AutoCloseable {
 
         /**
          * Requests a separate, adjustable wall clock for each node, for clock skew tests. The
-         * clocks are not available on every host, so tests must check {@link Cluster#hasClocks}.
+         * cluster fails to start if the host has no C compiler.
          */
         public Builder clocks() {
             clocks = true;
@@ -221,7 +221,7 @@ public final class Cluster implements AutoCloseable {
         }
         plan.config.forEach(setup::with);
         plan.environment.forEach(setup::environment);
-        FakeWallClock clock = plan.clocks ? FakeWallClock.open().orElse(null) : null;
+        FakeWallClock clock = plan.clocks ? FakeWallClock.open() : null;
         if (clock != null) {
             clock.environment().forEach(setup::environment);
         }
@@ -342,14 +342,6 @@ public final class Cluster implements AutoCloseable {
     /** Returns whether network faults can be injected. */
     public boolean hasNetwork() {
         return network != null;
-    }
-
-    /**
-     * Returns whether every node has its own wall clock. This requires {@link Builder#clocks} and a
-     * C compiler.
-     */
-    public boolean hasClocks() {
-        return nodes.stream().allMatch(Node::hasClock);
     }
 
     /**

@@ -10,10 +10,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import registry.common.harness.CleanupReaper;
 
 /**
@@ -22,6 +24,8 @@ import registry.common.harness.CleanupReaper;
  * {@code LD_PRELOAD} library from {@code clock.c}.
  */
 final class FakeWallClock implements AutoCloseable {
+    private static @Nullable Path compiledLibrary;
+
     private final Path library;
     private final Path offsetFile;
 
@@ -31,51 +35,55 @@ final class FakeWallClock implements AutoCloseable {
     }
 
     /**
-     * Returns a clock with an offset of zero, or empty if the {@code LD_PRELOAD} library cannot be
-     * compiled.
+     * Returns a clock with an offset of zero.
+     *
+     * @throws IllegalStateException if the {@code LD_PRELOAD} library cannot be compiled or does not
+     *     change the time that a process sees
      */
-    static Optional<FakeWallClock> open() throws IOException {
-        if (LibraryHolder.LIBRARY.isEmpty()) {
-            return Optional.empty();
-        }
-        var clock =
-                new FakeWallClock(
-                        LibraryHolder.LIBRARY.get(),
-                        Files.createTempFile("registry-clock", ".ahead"));
+    static FakeWallClock open() throws IOException {
+        var clock = new FakeWallClock(library(), Files.createTempFile("registry-clock", ".ahead"));
         CleanupReaper.deleteOnExit(clock.offsetFile);
+        clock.verify();
         clock.setOffset(Duration.ZERO);
-        return Optional.of(clock);
+        return clock;
     }
 
-    /** A holder that compiles the library on first use. */
-    private static final class LibraryHolder {
-        static final Optional<Path> LIBRARY = compile();
-    }
-
-    private static Optional<Path> compile() {
-        try (InputStream in = FakeWallClock.class.getResourceAsStream("clock.c")) {
-            Path directory = Files.createTempDirectory("registry-clock");
-            CleanupReaper.deleteOnExit(directory);
-            Path source = directory.resolve("clock.c");
-            Files.copy(Objects.requireNonNull(in), source);
-            return compile(source, directory.resolve("clock.so"));
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+    /** The dynamic linker only warns about a library that it cannot preload. */
+    private void verify() {
+        setOffset(Duration.ofDays(2));
+        Launcher.Result date = Launcher.run(List.of("date", "+%s"), environment(), "");
+        Instant seen = Instant.ofEpochSecond(Long.parseLong(date.out().strip()));
+        if (seen.isBefore(Instant.now().plus(Duration.ofDays(1)))) {
+            throw new IllegalStateException(library + " did not change the clock: " + date.err());
         }
     }
 
-    private static Optional<Path> compile(Path source, Path compiled) {
+    private static synchronized Path library() throws IOException {
+        if (compiledLibrary == null) {
+            compiledLibrary = compile();
+        }
+        return compiledLibrary;
+    }
+
+    private static Path compile() throws IOException {
+        Path directory = Files.createTempDirectory("registry-clock");
+        CleanupReaper.deleteOnExit(directory);
+        Path source = directory.resolve("clock.c");
+        try (InputStream in = FakeWallClock.class.getResourceAsStream("clock.c")) {
+            Files.copy(Objects.requireNonNull(in), source);
+        }
+        Path compiled = directory.resolve("clock.so");
+        String command = "cc -shared -fPIC -O2 -o \"$1\" \"$0\" -ldl";
         Launcher.Result result =
                 Launcher.run(
-                        List.of(
-                                "sh",
-                                "-c",
-                                "cc -shared -fPIC -O2 -o \"$1\" \"$0\" -ldl",
-                                source.toString(),
-                                compiled.toString()),
+                        List.of("sh", "-c", command, source.toString(), compiled.toString()),
                         Map.of(),
                         "");
-        return result.exit() == 0 ? Optional.of(compiled) : Optional.empty();
+        if (result.exit() != 0) {
+            throw new IllegalStateException(
+                    "failed to compile clock.c; install gcc and libc6-dev: " + result.all());
+        }
+        return compiled;
     }
 
     /** Returns the environment variables that make a process use this clock. */

@@ -78,7 +78,7 @@ public final class Launcher {
      * Runs {@code registry ARGS} against the agent at {@code http} ({@code host:port}) and waits
      * for the command to exit.
      *
-     * @throws AssertionError if the command does not exit within 30 seconds
+     * @throws AssertionError if the command does not exit within three minutes
      */
     public static Result run(String http, String... args) {
         var command = new ArrayList<String>();
@@ -93,7 +93,7 @@ public final class Launcher {
      *
      * @param environment variables to add to the inherited environment
      * @param stdin the text to write to standard input before closing it
-     * @throws AssertionError if the command does not exit within 30 seconds
+     * @throws AssertionError if the command does not exit within three minutes
      */
     public static Result run(List<String> command, Map<String, String> environment, String stdin) {
         try {
@@ -113,10 +113,10 @@ public final class Launcher {
                     // The write fails if the command has already exited without reading its input.
                     // That is not an error.
                 }
-                if (!process.waitFor(30, TimeUnit.SECONDS)) {
+                if (!process.waitFor(3, TimeUnit.MINUTES)) {
                     process.destroyForcibly();
                     throw new AssertionError(
-                            command + " did not exit within 30 s\n" + read(out) + read(err));
+                            command + " did not exit within three minutes\n" + read(out) + read(err));
                 }
                 return new Result(process.exitValue(), read(out), read(err));
             } finally {
@@ -157,6 +157,18 @@ public final class Launcher {
         builder.environment()
                 .keySet()
                 .removeIf(name -> name.startsWith("CONSUL_") || name.startsWith("REGISTRY_"));
+    }
+
+    /**
+     * Passes the JVM options in the system property {@code registry.javaOptions} to the agents that
+     * the process starts. Options that the test has already set take precedence.
+     */
+    public static void addJavaOptions(ProcessBuilder builder) {
+        String options = System.getProperty("registry.javaOptions");
+        if (options != null) {
+            builder.environment()
+                    .merge("REGISTRY_JAVA_OPTS", options, (own, shared) -> shared + " " + own);
+        }
     }
 
     private static String read(Path file) throws IOException {

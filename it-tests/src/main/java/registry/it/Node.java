@@ -274,10 +274,6 @@ public final class Node {
         return disk;
     }
 
-    boolean hasClock() {
-        return clock != null;
-    }
-
     /**
      * Shifts this node's wall clock so that it differs from the real time by {@code offset}. A
      * negative offset sets the clock back. The change takes effect immediately. Requires {@link

@@ -61,11 +61,9 @@ final class AclReplicationIT {
                 var secondary =
                         prepare("dc2", second, first, directory.resolve("second"), "replication")) {
             // Skew the clocks of the two datacenters by less than the token's TTL.
-            FakeWallClock.open()
-                    .ifPresent(clock -> {
-                        clock.setOffset(Duration.ofHours(5));
-                        clock.environment().forEach(secondary::environment);
-                    });
+            FakeWallClock clock = FakeWallClock.open();
+            clock.setOffset(Duration.ofHours(5));
+            clock.environment().forEach(secondary::environment);
             primary.restart();
             secondary.spawn();
             String policy =

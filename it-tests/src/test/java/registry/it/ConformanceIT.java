@@ -235,9 +235,6 @@ final class ConformanceIT {
                     .without("bootstrap_expect")
                     .with("retry_join", List.of("127.0.0.1:" + ports[8]));
         }
-        String javaOptions = System.getProperty("registry.javaOptions", "");
-        other.environment("REGISTRY_JAVA_OPTS", javaOptions);
-        setup.environment("REGISTRY_JAVA_OPTS", javaOptions);
         try (AgentProcess second = other.start();
                 AgentProcess agent = setup.start()) {
             String output =
@@ -444,6 +441,7 @@ final class ConformanceIT {
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
         builder.environment().putAll(variables);
+        Launcher.addJavaOptions(builder);
         Process process = builder.start();
         CleanupReaper.killOnExit(process);
         int exit = Launcher.awaitExit(process, SCRIPT_TIMEOUT);

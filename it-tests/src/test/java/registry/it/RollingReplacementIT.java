@@ -266,11 +266,7 @@ final class RollingReplacementIT {
                     node.restart();
                 }
             }
-            case CLOCK -> {
-                if (cluster.hasClocks()) {
-                    randomNode(cluster.nodes()).setClock(Duration.ofHours(2));
-                }
-            }
+            case CLOCK -> randomNode(cluster.nodes()).setClock(Duration.ofHours(2));
         }
     }
 

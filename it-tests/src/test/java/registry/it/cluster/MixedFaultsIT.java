@@ -106,9 +106,6 @@ final class MixedFaultsIT {
         try (Cluster cluster =
                 plan.clients(2).disks(192).with("service", DiscoveryWorkload.SERVICE).start()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
-            Assumptions.assumeTrue(
-                    cluster.hasClocks() || !faults.contains(Fault.WRONG_CLOCKS),
-                    "clock faults require a C compiler");
             List<URI> agents = cluster.nodes().stream().map(node -> node.client().agent()).toList();
             var activeFaults = new ActiveFaults();
             try (var registers = new RegisterWorkload(agents, seed, requestInterval);
