@@ -14,7 +14,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.common.harness.CleanupReaper;
 
@@ -37,8 +36,8 @@ final class FakeWallClock implements AutoCloseable {
     /**
      * Returns a clock with an offset of zero.
      *
-     * @throws IllegalStateException if the {@code LD_PRELOAD} library cannot be compiled or does not
-     *     change the time that a process sees
+     * @throws IllegalStateException if the {@code LD_PRELOAD} library cannot be compiled or does
+     *     not change the time that a process sees
      */
     static FakeWallClock open() throws IOException {
         var clock = new FakeWallClock(library(), Files.createTempFile("registry-clock", ".ahead"));

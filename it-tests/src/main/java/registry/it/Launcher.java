@@ -116,7 +116,10 @@ public final class Launcher {
                 if (!process.waitFor(3, TimeUnit.MINUTES)) {
                     process.destroyForcibly();
                     throw new AssertionError(
-                            command + " did not exit within three minutes\n" + read(out) + read(err));
+                            command
+                                    + " did not exit within three minutes\n"
+                                    + read(out)
+                                    + read(err));
                 }
                 return new Result(process.exitValue(), read(out), read(err));
             } finally {

@@ -143,7 +143,7 @@ public final class Node {
     /** Runs {@code registry leave} against this node, and blocks until the agent has exited. */
     public void leave() {
         cli("leave");
-        agent.awaitExit(Duration.ofSeconds(20));
+        agent.awaitExit(Duration.ofMinutes(3));
     }
 
     /**

@@ -275,17 +275,15 @@ final class LifecycleIT {
     }
 
     @Test
-    void printsVersionQuickly(AgentProcess agent) throws Exception {
+    void printsVersionWithoutStartingJava(AgentProcess agent) {
         assertThat(agent.cli("version", "-format=json").out()).contains("\"Version\"");
-        long best = Long.MAX_VALUE;
-        for (int i = 0; i < 10; i++) {
-            long startNanos = System.nanoTime();
-            new ProcessBuilder(Launcher.registry().toString(), "version").start().waitFor();
-            best = Math.min(best, System.nanoTime() - startNanos);
-        }
-        // The command should take about 50 ms on an idle host. If the launcher started a JVM just
-        // to print the version, the command would take about ten times as long.
-        assertThat(Duration.ofNanos(best)).isLessThan(Duration.ofMillis(200));
+        Launcher.Result result =
+                Launcher.run(
+                        List.of(Launcher.registry().toString(), "version"),
+                        Map.of("REGISTRY_JAVA", "/nonexistent"),
+                        "");
+        assertThat(result.exit()).as(result.err()).isZero();
+        assertThat(result.out()).isEqualTo(agent.cli("version").out()).isNotBlank();
     }
 
     private static AgentProcess.Builder fastLeavingAgent() {

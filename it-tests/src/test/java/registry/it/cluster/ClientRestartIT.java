@@ -3,7 +3,6 @@ package registry.it.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
@@ -36,27 +35,19 @@ final class ClientRestartIT {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
             put(client, "/v1/agent/service/register", "{\"Name\": \"web\"}");
-            await().until(() -> state(server).contains("serfHealth"));
-            String session =
-                    new ObjectMapper()
-                            .readTree(put(client, "/v1/session/create", ""))
-                            .get("ID")
-                            .asText();
-            put(client, "/v1/kv/lock?acquire=" + session, "");
-            String before = state(server);
-            assertThat(before).contains("\"Service\":\"web\"", session);
 
             // Simulate a package upgrade, which replaces the Java runtime and then sends SIGTERM.
             Files.delete(java);
             Files.copy(javaHome.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
-            restartAndCompare(client, "TERM", server, before);
+            restartAndCompare(client, "TERM", server);
 
             client.agent().reconfigure("leave_on_terminate", false);
-            restartAndCompare(client, "KILL", server, before);
+            restartAndCompare(client, "KILL", server);
 
             client.agent().reconfigure("leave_on_terminate", true);
-            restartAndCompare(client, "TERM", server, before);
+            restartAndCompare(client, "TERM", server);
 
+            String session = acquireLock(client, server);
             // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent
             // leave.
             client.agent().signal("TERM");
@@ -65,8 +56,15 @@ final class ClientRestartIT {
         }
     }
 
-    private static void restartAndCompare(Node client, String signal, Node server, String expected)
+    private static void restartAndCompare(Node client, String signal, Node server) {
+        await().pollInSameThread().until(() -> survivesRestart(client, signal, server));
+    }
+
+    /** Returns false if the state changed because a busy host prolonged the restart. */
+    private static boolean survivesRestart(Node client, String signal, Node server)
             throws Exception {
+        acquireLock(client, server);
+        String expected = state(server);
         long stopped = System.nanoTime();
         client.agent().signal(signal);
         client.agent().awaitExit(TIMEOUT);
@@ -74,8 +72,21 @@ final class ClientRestartIT {
         client.restart();
         boolean inTime = System.nanoTime() - stopped < MAX_TOLERATED_DOWNTIME.toNanos();
         String actual = state(server);
-        assumeTrue(inTime || actual.equals(expected), "the restart took more than five seconds");
-        assertThat(actual).as("after SIG" + signal).isEqualTo(expected);
+        if (inTime) {
+            assertThat(actual).as("after SIG" + signal).isEqualTo(expected);
+        }
+        return actual.equals(expected);
+    }
+
+    /** Waits until the service is passing, locks the key with a new session and returns its ID. */
+    private static String acquireLock(Node client, Node server) throws Exception {
+        await().until(() -> state(server).contains("serfHealth"));
+        String created = put(client, "/v1/session/create", "{\"LockDelay\": \"1ms\"}");
+        String session = new ObjectMapper().readTree(created).get("ID").asText();
+        client.client().send("DELETE", "/v1/kv/lock", new byte[0], TIMEOUT);
+        await().until(() -> put(client, "/v1/kv/lock?acquire=" + session, "").contains("true"));
+        assertThat(state(server)).contains("\"Service\":\"web\"", session);
+        return session;
     }
 
     /**

@@ -133,8 +133,14 @@ final class GossipIT {
      * sessions, and its services would be removed from discovery.
      */
     @Test
-    void outageUnderFiveSecondsDoesNotMarkNodeAsFailed() throws Exception {
+    void outageUnderFiveSecondsDoesNotMarkNodeAsFailed() {
         Assumptions.assumeTrue(cluster.hasNetwork());
+        await().pollInSameThread().until(this::survivesShortOutages);
+    }
+
+    /** Returns false if a node was marked as failed because a busy host prolonged its outage. */
+    private boolean survivesShortOutages() throws Exception {
+        setUp();
         Node frozen = cluster.node("c1");
         Node partitioned = cluster.node("c2");
         Node leader = cluster.awaitLeader();
@@ -150,9 +156,7 @@ final class GossipIT {
         restarted.agent().signal("TERM");
         restarted.agent().awaitExit(TIMEOUT);
         restarted.restart();
-        Assumptions.assumeTrue(
-                System.nanoTime() - stopped < RESTART_GRACE_PERIOD.toNanos(),
-                "the restart took too long because the host is overloaded");
+        boolean restartedInTime = System.nanoTime() - stopped < RESTART_GRACE_PERIOD.toNanos();
         long outageStart = System.nanoTime();
         frozen.pause();
         cluster.isolate(partitioned);
@@ -170,10 +174,12 @@ final class GossipIT {
             }
             assertThat(serfHealthChecks(leader)).isEqualTo(before);
             assertThat(observations.failedOrLeftMembers()).isEmpty();
+            return true;
         } catch (AssertionError e) {
-            Assumptions.assumeTrue(
-                    endedInTime, "the outage lasted too long because the host is overloaded");
-            throw e;
+            if (restartedInTime && endedInTime) {
+                throw e;
+            }
+            return false;
         }
     }
 

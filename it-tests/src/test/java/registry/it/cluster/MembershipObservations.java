@@ -1,5 +1,7 @@
 package registry.it.cluster;
 
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -24,7 +26,6 @@ final class MembershipObservations {
     static final int FAILED = 4;
 
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * The base polling interval, which is multiplied by the number of observers. For example, with
@@ -70,8 +71,7 @@ final class MembershipObservations {
     /**
      * Waits until every observer reports the given status for member {@code name}.
      *
-     * @param sinceNanos the start time, from {@link System#nanoTime}. The wait times out 60 seconds
-     *     later.
+     * @param sinceNanos the start time, from {@link System#nanoTime}
      * @return the time from {@code sinceNanos} until the last observer reported the status
      */
     static Duration awaitStatus(
@@ -83,7 +83,7 @@ final class MembershipObservations {
                 observers.stream()
                         .map(observer ->
                                 Thread.startVirtualThread(() -> {
-                                    long deadline = sinceNanos + TIMEOUT.toNanos();
+                                    long deadline = sinceNanos + WAIT_TIMEOUT.toNanos();
                                     while (System.nanoTime() < deadline) {
                                         if (statusOf(observer, name) == status) {
                                             seen.put(observer, System.nanoTime());

@@ -1,5 +1,7 @@
 package registry.it.haproxy;
 
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,6 +11,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.awaitility.Awaitility;
 import registry.it.haproxy.ChangeScenarios.Outcome;
 
 /**
@@ -44,6 +47,7 @@ final class HaproxyBench {
      * and the path of the report.
      */
     public static void main(String[] arguments) throws IOException {
+        Awaitility.setDefaultTimeout(WAIT_TIMEOUT);
         Path workDir = Path.of(arguments[0]).toAbsolutePath();
         clear(workDir);
         String rows = System.getenv().getOrDefault("BENCH_ROWS", "");

@@ -1,5 +1,7 @@
 package registry.it.haproxy;
 
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.ArrayList;
@@ -8,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
-import java.util.concurrent.TimeUnit;
 import registry.it.ProcessStats;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
@@ -138,7 +139,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
      * at the end of a reconciliation pass.
      */
     private List<String> unreportedIds(List<String> ids) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        long deadline = System.nanoTime() + WAIT_TIMEOUT.toNanos();
         while (true) {
             String status = site.status().out();
             List<String> unreported =

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_MILLIS;
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -191,11 +192,10 @@ class WatchRunnerTest {
         var output = new ArrayList<String>();
         var handler =
                 new ScriptWatchHandler(
-                        List.of("/bin/sh", "-c", "echo done; sleep 20 & echo $! >&2"), output::add);
+                        List.of("/bin/sh", "-c", "echo done; sleep 60 & echo $! >&2"), output::add);
         var started = System.nanoTime();
         assertThat(handler.handle(1, JsonNodeFactory.instance.objectNode())).isTrue();
-        assertThat(Duration.ofNanos(System.nanoTime() - started))
-                .isLessThan(Duration.ofSeconds(10));
+        assertThat(Duration.ofNanos(System.nanoTime() - started)).isLessThan(WAKEUP_TIMEOUT);
         List<String> lines = output.getFirst().lines().toList();
         assertThat(lines.getFirst()).isEqualTo("done");
         ProcessHandle.of(Long.parseLong(lines.get(1))).ifPresent(ProcessHandle::destroy);

@@ -5,6 +5,8 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.ByteArrayOutputStream;
@@ -100,7 +102,7 @@ class GossipSocketsTest {
         }
 
         @Nullable Socket next() throws InterruptedException {
-            Socket socket = admitted.poll(10, SECONDS);
+            Socket socket = admitted.poll(WAKEUP_SECONDS, SECONDS);
             if (socket != null) {
                 opened.push(socket);
             }
@@ -250,7 +252,7 @@ class GossipSocketsTest {
         assertThat(host.next()).isNotNull();
         try (Socket replay = new Socket(LOOPBACK, host.serverSocket.getLocalPort())) {
             replay.getOutputStream().write(recorded);
-            replay.setSoTimeout(10_000);
+            replay.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
             replay.getInputStream().readNBytes(66);
             assertThat(isClosedByPeer(replay)).isTrue();
         }
@@ -313,7 +315,7 @@ class GossipSocketsTest {
             long startNanos = System.nanoTime();
             dial(new GossipSockets(ring), host);
             assertThat(host.next()).isNotNull();
-            assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(10));
+            assertThat(System.nanoTime() - startNanos).isLessThan(WAKEUP_TIMEOUT.toNanos());
 
             var shortTimeoutHost = new Host(ring, SHORT_HANDSHAKE_TIMEOUT);
             var silent = new Socket(LOOPBACK, shortTimeoutHost.serverSocket.getLocalPort());
@@ -333,7 +335,7 @@ class GossipSocketsTest {
         }
         await().until(() -> host.admitted.size() == 512);
         Socket oneMore = connectFrom(host, LOOPBACK);
-        oneMore.setSoTimeout(10_000);
+        oneMore.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
         assertThat(isClosedByPeer(oneMore)).isTrue();
         connectFrom(host, InetAddress.ofLiteral("127.0.0.2"));
         await().until(() -> host.admitted.size() == 513);
@@ -382,7 +384,7 @@ class GossipSocketsTest {
                                 }
                             })
                     .hasMessage("send queue is full because the peer is not reading");
-            assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(20));
+            assertThat(System.nanoTime() - startNanos).isLessThan(WAKEUP_TIMEOUT.toNanos());
             assertThat(socket.isClosed()).isTrue();
         }
     }
