@@ -38,7 +38,8 @@ import registry.it.Ports;
  * Tests the HAProxy configuration in {@code docs/guides/haproxy-databases.md}. Patroni fails over
  * between two PostgreSQL servers while clients write through HAProxy. The test then uses HAProxy's
  * log to verify that connections were opened only to a server that was up, and that they were
- * closed promptly when that server went down.
+ * closed promptly when that server went down. The cluster must be reported as healthy while it has
+ * a primary and a replica, and as down while it has no primary.
  */
 @Tag("soak")
 final class PatroniIT {
@@ -158,7 +159,11 @@ final class PatroniIT {
         awaitWritesOn(first);
         awaitReplica(site, second);
 
+        // While Patroni is paused, the replica is not promoted.
+        assertThat(callPatroni(second, "PATCH", "/config", "{\"pause\": true}")).isTrue();
         first.kill();
+        awaitHealth("down");
+        assertThat(callPatroni(second, "PATCH", "/config", "{\"pause\": false}")).isTrue();
         awaitWritesOn(second);
     }
 
@@ -167,22 +172,32 @@ final class PatroniIT {
         awaitReplica(site, member);
     }
 
-    /** Waits until the member is a replica and HAProxy's health check has marked it as down. */
+    /** Waits until the member is a replica, HAProxy has dropped it, and nothing is reported. */
     private void awaitReplica(HaproxyEnvironment site, PatroniMember member) {
         await().ignoreExceptions()
                 .until(() ->
                         callPatroni(member, "GET", "/replica?lag=1MB", "")
-                                && isDownInHaproxy(site, member));
+                                && !isInHaproxy(site, member));
+        awaitHealth("healthy");
     }
 
-    private static boolean isDownInHaproxy(HaproxyEnvironment site, PatroniMember member)
+    private static boolean isInHaproxy(HaproxyEnvironment site, PatroniMember member)
             throws IOException {
-        for (JsonNode server : Json.tree(site.report().getBytes(UTF_8)).at("/services/0/servers")) {
-            if (server.path("address").asText().startsWith(member.address() + ":")) {
-                return server.path("state").asText().equals("down");
-            }
-        }
-        return false;
+        return Json.tree(site.report().getBytes(UTF_8))
+                .at("/services/0/servers")
+                .valueStream()
+                .anyMatch(server -> server.path("address").asText().startsWith(member.address()));
+    }
+
+    private void awaitHealth(String state) {
+        await().untilAsserted(() -> {
+                    JsonNode summary =
+                            Json.tree(
+                                    agent.client()
+                                            .get("/v1/health/summary", Duration.ofMinutes(1))
+                                            .body());
+                    assertThat(summary.path("State").asText()).as("%s", summary).isEqualTo(state);
+                });
     }
 
     private boolean callPatroni(PatroniMember member, String method, String path, String body)
