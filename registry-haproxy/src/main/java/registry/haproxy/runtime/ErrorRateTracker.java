@@ -7,8 +7,10 @@ import static registry.haproxy.runtime.Statistics.count;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import registry.api.HaproxyReport.Backend;
 
 /**
@@ -21,8 +23,13 @@ public final class ErrorRateTracker {
     private record Key(String backend, String server) {}
 
     private record Counters(
-            long sessions, long successes, long failures, long connectErrors, long responseErrors) {
-        static final Counters ZERO = new Counters(0, 0, 0, 0, 0);
+            long sessions,
+            long successes,
+            long failures,
+            long connectErrors,
+            long responseErrors,
+            boolean hasQueue) {
+        static final Counters ZERO = new Counters(0, 0, 0, 0, 0, false);
 
         static Counters of(Map<String, String> row) {
             boolean isHttp = !row.getOrDefault("req_tot", "").isEmpty();
@@ -41,16 +48,44 @@ public final class ErrorRateTracker {
                                     + count(row, "hrsp_4xx")
                             : sessions - failures;
             return new Counters(
-                    sessions, successes, failures, count(row, "econ"), count(row, "eresp"));
+                    sessions, successes, failures, count(row, "econ"), count(row, "eresp"), count(row, "qcur") > 0);
         }
 
-        String causeSince(Counters previous) {
+        String causeSince(Counters previous, String connectCause) {
             if (connectErrors > previous.connectErrors) {
-                return "connection failed";
+                return connectCause;
             }
             return responseErrors > previous.responseErrors
                     ? "timeout or invalid response"
                     : "HTTP 5xx";
+        }
+    }
+
+    /**
+     * Finds out why requests did not reach a server. HAProxy's {@code econ} counts not only failed
+     * connections, but also requests that timed out in a queue or found no server.
+     */
+    private static final class ConnectCauses {
+        private final Set<String> failedConnections = new HashSet<>();
+        private final Set<String> queues = new HashSet<>();
+
+        /** Adds a row. HAProxy lists the servers of a backend before the backend itself. */
+        void add(Key key, Counters previous, Counters current) {
+            if (previous.hasQueue() || current.hasQueue()) {
+                queues.add(key.backend());
+            } else if (!key.server().equals(BACKEND)
+                    && current.connectErrors() > previous.connectErrors()) {
+                failedConnections.add(key.backend());
+            }
+        }
+
+        String of(String backend) {
+            if (failedConnections.contains(backend)) {
+                return "connection failed";
+            }
+            return queues.contains(backend)
+                    ? "overloaded, timed out in the queue"
+                    : "no instance accepted the request";
         }
     }
 
@@ -70,6 +105,7 @@ public final class ErrorRateTracker {
      */
     public void sample(RuntimeApi.Session session, long now, Instant wallTime) throws IOException {
         Map<Key, Counters> sampled = new HashMap<>();
+        var causes = new ConnectCauses();
         // Skip servers in maintenance, which include the many unused slots.
         String arguments = "-1 " + (BACKENDS | SERVERS) + " -1 no-maint";
         for (Map<String, String> row : Statistics.rows(session, arguments)) {
@@ -86,11 +122,12 @@ public final class ErrorRateTracker {
                 // A reload has reset the counters.
                 previous = Counters.ZERO;
             }
+            causes.add(key, previous, current);
             windows.computeIfAbsent(key, _ -> new FailureWindow())
                     .add(
                             current.successes() - previous.successes(),
                             current.failures() - previous.failures(),
-                            current.causeSince(previous),
+                            current.causeSince(previous, causes.of(key.backend())),
                             now,
                             wallTime);
         }

@@ -98,9 +98,11 @@ public record Slot(
      */
     public String checkFailureReason() {
         return switch (checkStatus) {
-            case 7, 10, 12 -> "timed out";
+            case 7, 12 -> "timed out";
             case 8 -> "connection failed";
-            case 11, 13 -> "invalid response";
+            case 10 -> "TLS handshake timed out";
+            case 11 -> "TLS handshake failed";
+            case 13 -> "invalid response";
             case 17 -> "unexpected status code";
             default -> "";
         };

@@ -20,7 +20,7 @@ public final class Statistics {
     static final int SERVERS = 4;
     private static final Set<String> COLUMNS =
             Set.of(
-                    "pxname svname status scur slim stot req_tot econ eresp hrsp_1xx hrsp_2xx hrsp_3xx hrsp_4xx hrsp_5xx"
+                    "pxname svname qcur status scur slim stot req_tot econ eresp hrsp_1xx hrsp_2xx hrsp_3xx hrsp_4xx hrsp_5xx"
                             .split(" "));
 
     private Statistics() {}
