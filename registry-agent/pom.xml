@@ -94,7 +94,7 @@
       <artifactId>archunit-junit6</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- The notification simulation uses the controller's error rates. -->
+    <!-- The notification simulation and the tests of the HAProxy guides run the controller. -->
     <dependency>
       <groupId>registry</groupId>
       <artifactId>registry-haproxy</artifactId>

@@ -81,7 +81,7 @@ final class BackendServer implements AutoCloseable {
         stallsChecks = true;
     }
 
-    /** Makes later requests for {@code /health} fail with status 503. */
+    /** Makes later requests for {@code /health} and {@code /primary} fail with status 503. */
     void failChecks() {
         failsChecks = true;
     }
@@ -113,7 +113,7 @@ final class BackendServer implements AutoCloseable {
                     headers.append((char) c);
                 }
                 String text = headers.toString().toLowerCase(Locale.ROOT);
-                boolean isCheck = text.startsWith("get /health");
+                boolean isCheck = text.startsWith("get /health") || text.startsWith("get /primary");
                 if (!isCheck) {
                     lastRequest = headers.toString();
                     Thread.sleep(delay);

@@ -13,6 +13,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
+import java.util.stream.Collectors;
+import registry.api.ServiceEntry;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 
@@ -134,6 +136,29 @@ public final class StubRegistry implements AutoCloseable {
         notifyAll();
     }
 
+    /** Makes the blocking queries return. */
+    synchronized void wakeQueries() {
+        changed();
+    }
+
+    /** Returns the instances of all services. */
+    synchronized List<ServiceEntry> entries() {
+        return services.values().stream()
+                .flatMap(instances -> instances.values().stream())
+                .map(entry -> Json.read(entry.getBytes(StandardCharsets.UTF_8), ServiceEntry.class))
+                .toList();
+    }
+
+    /** Returns a health response. An instance without a {@code Tags} field has every tag. */
+    private byte[] health(String service, List<String> requiredTags) {
+        return services.getOrDefault(service, Map.of()).values().stream()
+                .filter(entry ->
+                        !entry.contains("\"Tags\"")
+                                || requiredTags.stream().allMatch(tag -> entry.contains(json(tag))))
+                .collect(Collectors.joining(",", "[", "]"))
+                .getBytes(StandardCharsets.UTF_8);
+    }
+
     private void changed() {
         index++;
         notifyAll();
@@ -142,10 +167,14 @@ public final class StubRegistry implements AutoCloseable {
     private void handle(HttpExchange exchange) throws IOException {
         String path = exchange.getRequestURI().getPath();
         Map<String, String> query = new HashMap<>();
+        List<String> requiredTags = new ArrayList<>();
         String queryString = exchange.getRequestURI().getQuery();
         for (String part : queryString == null ? new String[0] : queryString.split("&")) {
             String[] pair = part.split("=", 2);
             query.put(pair[0], pair.length == 2 ? pair[1] : "");
+            if (pair[0].equals("tag")) {
+                requiredTags.add(pair[1]);
+            }
         }
         String service = path.replaceFirst(".*/", "");
         if (service.equals("authorize")) {
@@ -181,13 +210,7 @@ public final class StubRegistry implements AutoCloseable {
             body =
                     path.equals("/v1/catalog/services")
                             ? Json.write(tags)
-                            : ("["
-                                            + String.join(
-                                                    ",",
-                                                    services.getOrDefault(service, Map.of())
-                                                            .values())
-                                            + "]")
-                                    .getBytes(StandardCharsets.UTF_8);
+                            : health(service, requiredTags);
         }
         exchange.getResponseHeaders().set("X-Consul-Index", Long.toString(responseIndex));
         exchange.sendResponseHeaders(200, body.length);

@@ -24,11 +24,16 @@ public final class TestCertificate {
      * @param certificateFile the file for the certificate only
      */
     public static void write(Path bundleFile, Path certificateFile) throws Exception {
+        write(bundleFile, certificateFile, 30);
+    }
+
+    static void write(Path bundleFile, Path certificateFile, int validityDays) throws Exception {
         Path store = bundleFile.resolveSibling("store.p12");
         String command =
                 System.getProperty("java.home")
                         + "/bin/keytool -genkeypair -alias a -keyalg EC -storetype PKCS12 -storepass secret"
-                        + " -dname CN=localhost -ext san=dns:localhost -validity 2 -keystore "
+                        + " -dname CN=localhost -ext san=dns:localhost -validity "
+ + validityDays + " -keystore "
                         + store;
         Process keytool =
                 new ProcessBuilder(command.split(" "))

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.HealthSummary;
 import registry.haproxy.config.ControllerConfig;
 
 /** Follows the HAProxy guides that promise more than {@link RecipesTest} checks. */
@@ -39,6 +40,7 @@ final class GuidesTest extends ControllerFixture {
     private static final String SITE = "shop.example.org";
 
     private final List<Process> programs = new ArrayList<>();
+    private ControllerConfig followed;
 
     @AfterEach
     void stopPrograms() {
@@ -47,9 +49,16 @@ final class GuidesTest extends ControllerFixture {
 
     private ControllerConfig follow(Recipe recipe) throws IOException {
         ControllerConfig config = recipe.install(directory, registry.uri());
+        followed = config;
         start(config);
         await().until(() -> controller.report().path("inSync").asBoolean());
         return config;
+    }
+
+    private Monitoring assertQuiet() throws IOException {
+        var monitoring = new Monitoring(controller, registry);
+        monitoring.assertQuietDespiteScanner(followed);
+        return monitoring;
     }
 
     private static int port(List<String> bind) {
@@ -115,6 +124,7 @@ final class GuidesTest extends ControllerFixture {
             assertThat(admin.lastRequest()).doesNotContainIgnoringCase("authorization");
             assertThat(curl("-u", "alice:wrong", url)).endsWith(" 401");
             assertThat(curl(url)).endsWith(" 401");
+assertQuiet();
         }
     }
 
@@ -133,6 +143,10 @@ final class GuidesTest extends ControllerFixture {
         int port = serve(Recipe.of("haproxy-setup.md", Recipe.ERROR_PAGE).getFirst());
         assertThat(httpGet(port, "x", "/")).startsWith("HTTP/1.1 503").endsWith(page);
         assertThat(httpGet(port, "x", "/robots.txt")).startsWith("HTTP/1.1 200").endsWith("robots");
+        try (var instance = new BackendServer("instance")) {
+            registry.put(followed.services().getFirst().service(), "i", "127.0.0.1", instance.port());
+            assertQuiet();
+        }
     }
 
     @Test
@@ -145,6 +159,7 @@ final class GuidesTest extends ControllerFixture {
                 curl("--haproxy-protocol", "--interface", "127.0.0.2", url)
                         .equals("127.0.0.2 200"));
         assertThat(curl(url)).as("status without a PROXY header").isEqualTo(" 000");
+assertQuiet();
     }
 
     @Test
@@ -155,6 +170,7 @@ final class GuidesTest extends ControllerFixture {
                 "https://127.0.0.1:" + serve(Recipe.of("haproxy-setup.md", Recipe.GRPC).getFirst());
         await().untilAsserted(
                         () -> assertThat(curl("-i", url)).startsWith("HTTP/2").endsWith("2.0 200"));
+assertQuiet();
     }
 
     /** Follows a recipe and returns the port of its first service. */
@@ -225,6 +241,7 @@ final class GuidesTest extends ControllerFixture {
             assertThat(get(port, "www.example.org").response()).endsWith("www");
             assertThat(www.lastRequest().contains("x-forwarded-proto: https"))
                     .isEqualTo(terminates);
+assertQuiet();
         }
     }
 
@@ -232,18 +249,18 @@ final class GuidesTest extends ControllerFixture {
     void obtainsAndRenewsCertificateUnderTraffic() throws Exception {
         String guide = "haproxy-tls.md";
         Path certificates = Files.createDirectories(directory.resolve("etc/certs"));
-        int challengePort = RealHaproxy.freePort();
         try (var shop = new BackendServer("shop");
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             registry.put("shop", "s", "127.0.0.1", shop.port());
-            registry.put("certbot", "certbot", "127.0.0.1", challengePort);
             Recipe recipe = Recipe.of(guide, Recipe.LETS_ENCRYPT).getFirst();
             recipe =
                     new Recipe(
                             recipe.title(),
                             recipe.yaml().replace("/etc/haproxy/certs", certificates.toString()),
-                            "");
+                            recipe.template());
             ControllerConfig config = follow(recipe);
+            String challengePort =
+                    config.haproxy().template().text().replaceFirst("(?s).*:(\\d+).*", "$1");
             int http = port(config.frontends().getFirst().bind());
             int https = port(config.frontends().getLast().bind());
             assertThat(httpGet(http, SITE, "/a")).contains("location: https://" + SITE + "/a");
@@ -261,7 +278,7 @@ final class GuidesTest extends ControllerFixture {
             run(
                     Recipe.command(guide, "certbot certonly")
                                     .strip()
-                                    .replace("8402", "" + challengePort)
+                                    .replace("8402", challengePort)
                                     .replace("/usr/local/bin/install-certificate", hook.toString())
                             + options);
             controller.updateConfig(config.with(config.services(), List.of()));
@@ -292,6 +309,47 @@ final class GuidesTest extends ControllerFixture {
                 stopped.set(true);
             }
             traffic.get();
+            Monitoring monitoring = assertQuiet();
+
+            // If renewals keep failing, the certificate is about to expire.
+            Path expiring = Files.createDirectory(directory.resolve("expiring")).resolve("old.pem");
+            TestCertificate.write(expiring, expiring.resolveSibling("ca.pem"), 1);
+            Files.move(expiring, certificates.resolve("old.pem"));
+            await().pollInterval(Duration.ofSeconds(2))
+                    .until(() -> {
+                        controller.updateConfig(config.with(config.services(), List.of()));
+                        return !controller.report().path("expiringCertificates").isEmpty();
+                    });
+            Monitoring.Result result = monitoring.observe();
+            assertThat(result.summary().problems())
+                    .map(HealthSummary.Problem::kind)
+                    .containsExactly(HealthSummary.Kind.HAPROXY_CERTIFICATE);
+            assertThat(result.notifications()).singleElement().asString().contains("certificate");
+        }
+    }
+
+    @Test
+    void patroniReplicasAreNoProblemButMissingPrimaryIsAnOutage() throws Exception {
+        try (var primary = new BackendServer("primary");
+                var replica = new BackendServer("replica")) {
+            replica.failChecks();
+            registry.putWith("postgres", "a", primary.port(), "\"Tags\":[\"master\",\"primary\"]");
+            registry.putWith("postgres", "b", replica.port(), "\"Tags\":[\"replica\"]");
+            String section = "Set up PostgreSQL failover with Patroni";
+            serve(Recipe.of("haproxy-databases.md", section).getFirst());
+            Monitoring monitoring = assertQuiet();
+
+            // The primary is demoted. HAProxy's check notices that before the tag changes.
+            primary.failChecks();
+            await().until(() -> controller.report().at("/services/0/up").asInt() == 0);
+            Monitoring.Result result = monitoring.observe();
+            assertThat(result.summary().state()).isEqualTo(HealthSummary.State.DOWN);
+            assertThat(result.notifications()).singleElement().asString().contains("is down");
+
+            registry.putWith("postgres", "a", primary.port(), "\"Tags\":[\"replica\"]");
+            result = monitoring.observe();
+            assertThat(result.summary().state()).isEqualTo(HealthSummary.State.DOWN);
+            assertThat(result.notifications()).isEmpty();
         }
     }
 

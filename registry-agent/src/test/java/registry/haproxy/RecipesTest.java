@@ -47,7 +47,7 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 /**
  * Runs every example configuration from the HAProxy guides in a real HAProxy. Each run uses
  * concurrent clients and slow instances, and includes a reload. No request may fail or reach the
- * wrong service. To test another HAProxy version, pass {@code -Dhaproxy=PATH}.
+ * wrong service, and {@link Monitoring} must report nothing. To test another HAProxy version, pass {@code -Dhaproxy=PATH}.
  */
 @Tag("verify")
 final class RecipesTest {
@@ -113,6 +113,7 @@ final class RecipesTest {
                         file.split("\n(frontend|listen) ").length
                                 == file.split("idle-close-on-response").length;
                 sendTraffic(targets(config), new MasterCli(master::sendOnce), forwards);
+                new Monitoring(controller, registry).assertQuietDespiteScanner(config);
             }
         } finally {
             for (BackendServer backend : backends) {
@@ -156,8 +157,11 @@ final class RecipesTest {
                 var backend = new BackendServer(entry.getKey(), sockets, RESPONSE_DELAY);
                 backends.add(backend);
                 Map<String, String> meta = new HashMap<>();
+                List<String> tags = new ArrayList<>(List.of(number == 0 ? "stable" : "canary"));
+                config.publish().forEach(rule -> tags.add(rule.tag()));
                 String address = "127.0.0.1";
                 for (ServiceConfig service : entry.getValue()) {
+                    tags.addAll(service.tags());
                     meta.putAll(service.meta());
                     if (service.portFromMeta() != null) {
                         meta.put(service.portFromMeta(), Integer.toString(backend.port()));
@@ -165,12 +169,12 @@ final class RecipesTest {
                     address = service.hostnames() ? "localhost" : address;
                 }
                 String fields =
-                        "\"Address\":\"%s\",\"Tags\":[\"%s\"],\"Meta\":%s"
+                        "\"Address\":\"%s\",\"Tags\":%s,\"Meta\":%s"
                                 .formatted(
                                         address,
-                                        number == 0 ? "stable" : "canary",
+new String(Json.write(tags), US_ASCII),
                                         new String(Json.write(meta), US_ASCII));
-                registry.putWith(entry.getKey(), "i" + number, backend.port(), fields);
+                registry.putWith(entry.getKey(), entry.getKey() + number, backend.port(), fields);
             }
         }
     }

@@ -1,0 +1,1 @@
+../../../../../../registry-haproxy/src/test/java/registry/haproxy/BackendServer.java
