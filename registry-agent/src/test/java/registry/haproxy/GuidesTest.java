@@ -124,7 +124,7 @@ final class GuidesTest extends ControllerFixture {
             assertThat(admin.lastRequest()).doesNotContainIgnoringCase("authorization");
             assertThat(curl("-u", "alice:wrong", url)).endsWith(" 401");
             assertThat(curl(url)).endsWith(" 401");
-assertQuiet();
+            assertQuiet();
         }
     }
 
@@ -144,7 +144,8 @@ assertQuiet();
         assertThat(httpGet(port, "x", "/")).startsWith("HTTP/1.1 503").endsWith(page);
         assertThat(httpGet(port, "x", "/robots.txt")).startsWith("HTTP/1.1 200").endsWith("robots");
         try (var instance = new BackendServer("instance")) {
-            registry.put(followed.services().getFirst().service(), "i", "127.0.0.1", instance.port());
+            registry.put(
+                    followed.services().getFirst().service(), "i", "127.0.0.1", instance.port());
             assertQuiet();
         }
     }
@@ -159,7 +160,7 @@ assertQuiet();
                 curl("--haproxy-protocol", "--interface", "127.0.0.2", url)
                         .equals("127.0.0.2 200"));
         assertThat(curl(url)).as("status without a PROXY header").isEqualTo(" 000");
-assertQuiet();
+        assertQuiet();
     }
 
     @Test
@@ -170,7 +171,7 @@ assertQuiet();
                 "https://127.0.0.1:" + serve(Recipe.of("haproxy-setup.md", Recipe.GRPC).getFirst());
         await().untilAsserted(
                         () -> assertThat(curl("-i", url)).startsWith("HTTP/2").endsWith("2.0 200"));
-assertQuiet();
+        assertQuiet();
     }
 
     /** Follows a recipe and returns the port of its first service. */
@@ -241,7 +242,7 @@ assertQuiet();
             assertThat(get(port, "www.example.org").response()).endsWith("www");
             assertThat(www.lastRequest().contains("x-forwarded-proto: https"))
                     .isEqualTo(terminates);
-assertQuiet();
+            assertQuiet();
         }
     }
 

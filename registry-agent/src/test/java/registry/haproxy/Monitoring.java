@@ -53,8 +53,7 @@ final class Monitoring {
     private final VirtualClock clock = new VirtualClock();
     private final SimulatedLeader leader = new SimulatedLeader(clock);
     private final List<String> notifications = new ArrayList<>();
-    private final SimulatedWatch watch =
-            new SimulatedWatch(leader, clock, this::receive);
+    private final SimulatedWatch watch = new SimulatedWatch(leader, clock, this::receive);
 
     Monitoring(HaproxyController controller, StubRegistry registry) {
         this.controller = controller;
@@ -81,8 +80,7 @@ final class Monitoring {
 
     /** Asserts that nothing is reported, even after the requests that a public site receives. */
     void assertQuietDespiteScanner(ControllerConfig config) throws IOException {
-        await().until(() ->
-                report().services().stream().allMatch(backend -> backend.up() > 0));
+        await().until(() -> report().services().stream().allMatch(backend -> backend.up() > 0));
         scan(config);
         Result result = observe();
         assertThat(result.summary().problems()).isEmpty();

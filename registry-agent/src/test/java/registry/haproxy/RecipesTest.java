@@ -47,7 +47,8 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 /**
  * Runs every example configuration from the HAProxy guides in a real HAProxy. Each run uses
  * concurrent clients and slow instances, and includes a reload. No request may fail or reach the
- * wrong service, and {@link Monitoring} must report nothing. To test another HAProxy version, pass {@code -Dhaproxy=PATH}.
+ * wrong service, and {@link Monitoring} must report nothing. To test another HAProxy version, pass
+ * {@code -Dhaproxy=PATH}.
  */
 @Tag("verify")
 final class RecipesTest {
@@ -172,7 +173,7 @@ final class RecipesTest {
                         "\"Address\":\"%s\",\"Tags\":%s,\"Meta\":%s"
                                 .formatted(
                                         address,
-new String(Json.write(tags), US_ASCII),
+                                        new String(Json.write(tags), US_ASCII),
                                         new String(Json.write(meta), US_ASCII));
                 registry.putWith(entry.getKey(), entry.getKey() + number, backend.port(), fields);
             }

@@ -33,7 +33,8 @@ public final class TestCertificate {
                 System.getProperty("java.home")
                         + "/bin/keytool -genkeypair -alias a -keyalg EC -storetype PKCS12 -storepass secret"
                         + " -dname CN=localhost -ext san=dns:localhost -validity "
- + validityDays + " -keystore "
+                        + validityDays
+                        + " -keystore "
                         + store;
         Process keytool =
                 new ProcessBuilder(command.split(" "))

@@ -191,13 +191,11 @@ final class PatroniIT {
 
     private void awaitHealth(String state) {
         await().untilAsserted(() -> {
-                    JsonNode summary =
-                            Json.tree(
-                                    agent.client()
-                                            .get("/v1/health/summary", Duration.ofMinutes(1))
-                                            .body());
-                    assertThat(summary.path("State").asText()).as("%s", summary).isEqualTo(state);
-                });
+            JsonNode summary =
+                    Json.tree(
+                            agent.client().get("/v1/health/summary", Duration.ofMinutes(1)).body());
+            assertThat(summary.path("State").asText()).as("%s", summary).isEqualTo(state);
+        });
     }
 
     private boolean callPatroni(PatroniMember member, String method, String path, String body)

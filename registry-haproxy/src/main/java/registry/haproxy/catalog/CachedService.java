@@ -1,8 +1,5 @@
 package registry.haproxy.catalog;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,7 +14,6 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.Json;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
@@ -93,6 +89,28 @@ final class CachedService {
     private @Nullable String error;
 
     private record RecentInstance(DesiredServer instance, Instant lastSeenAt) {}
+
+    /** The persisted form of a service. */
+    record Saved(
+            String query,
+            long index,
+            @Nullable Instant emptySince,
+            Map<String, List<String>> resolved,
+            List<SavedInstance> instances) {
+        Saved {
+            resolved = Map.copyOf(resolved);
+            instances = List.copyOf(instances);
+        }
+    }
+
+    record SavedInstance(
+            String name,
+            String address,
+            int port,
+            int weight,
+            int subset,
+            boolean draining,
+            @Nullable Instant drainingSince) {}
 
     CachedService(String query, boolean restored) {
         this.query = query;
@@ -268,73 +286,60 @@ final class CachedService {
                 stale);
     }
 
-    /** Returns the state to persist, in the format that {@link #fromJson} reads. */
-    JsonNode toJson() {
-        ObjectNode root =
-                Json.mapper().createObjectNode().put("question", query).put("index", index);
-        if (emptySince != null) {
-            root.put("emptySince", emptySince.toEpochMilli());
-        }
-        resolved.forEach((host, addresses) -> {
-            ArrayNode list = root.withObjectProperty("resolved").putArray(host);
-            addresses.current().forEach(address -> list.add(address.getHostAddress()));
-        });
-        ArrayNode instances = root.putArray("members");
-        for (DesiredServer instance :
-                deregisteredSince == null ? lastGood : List.<DesiredServer>of()) {
-            ObjectNode row =
-                    instances
-                            .addObject()
-                            .put("address", instance.endpoint().addressText())
-                            .put("port", instance.endpoint().port())
-                            .put("weight", instance.weight())
-                            .put("draining", instance.draining())
-                            .put("name", instance.name())
-                            .put("subset", instance.subset());
-            Instant since = drainingSince.get(instance.endpoint());
-            if (since != null) {
-                row.put("drainingSince", since.toEpochMilli());
-            }
-        }
-        return root;
+    Saved save() {
+        Map<String, List<String>> addresses = new HashMap<>();
+        resolved.forEach((host, known) ->
+                addresses.put(
+                        host, known.current().stream().map(InetAddress::getHostAddress).toList()));
+        List<SavedInstance> instances =
+                deregisteredSince == null ? lastGood.stream().map(this::save).toList() : List.of();
+        return new Saved(query, index, emptySince, addresses, instances);
     }
 
-    static CachedService fromJson(JsonNode root) {
-        var cached = new CachedService(root.path("question").asText(), true);
+    private SavedInstance save(DesiredServer instance) {
+        return new SavedInstance(
+                instance.name(),
+                instance.endpoint().addressText(),
+                instance.endpoint().port(),
+                instance.weight(),
+                instance.subset(),
+                instance.draining(),
+                drainingSince.get(instance.endpoint()));
+    }
+
+    /** Restores a service, without any instance that has an invalid address or port. */
+    static CachedService restore(Saved saved) {
+        var cached = new CachedService(saved.query(), true);
         List<DesiredServer> instances = new ArrayList<>();
-        for (JsonNode row : root.path("members")) {
-            int port = row.path("port").asInt();
-            var address = Endpoint.parseAddress(row.path("address").asText());
-            if (address.isPresent() && port >= 1 && port <= 65535) {
-                var endpoint = new Endpoint(address.get(), port);
-                if (row.has("drainingSince")) {
-                    cached.drainingSince.put(
-                            endpoint, Instant.ofEpochMilli(row.path("drainingSince").asLong()));
+        for (SavedInstance row : saved.instances()) {
+            var address = Endpoint.parseAddress(row.address());
+            if (address.isPresent() && row.port() >= 1 && row.port() <= 65535) {
+                var endpoint = new Endpoint(address.get(), row.port());
+                if (row.drainingSince() != null) {
+                    cached.drainingSince.put(endpoint, row.drainingSince());
                 }
                 instances.add(
                         new DesiredServer(
                                 endpoint,
-                                Math.max(0, row.path("weight").asInt(1)),
-                                row.path("draining").asBoolean(),
-                                LogSanitizer.of(row.path("name").asText()),
-                                row.path("subset").asInt()));
+                                Math.max(0, row.weight()),
+                                row.draining(),
+                                LogSanitizer.of(row.name()),
+                                row.subset()));
             }
         }
         cached.lastGood = List.copyOf(instances);
         Map<String, HostAddresses> resolved = new HashMap<>();
-        for (Map.Entry<String, JsonNode> host : root.path("resolved").properties()) {
-            List<InetAddress> addresses =
-                    host.getValue()
-                            .valueStream()
-                            .flatMap(text -> Endpoint.parseAddress(text.asText()).stream())
-                            .toList();
-            resolved.put(host.getKey(), HostAddresses.of(addresses));
-        }
+        saved.resolved()
+                .forEach((host, texts) -> {
+                    List<InetAddress> addresses =
+                            texts.stream()
+                                    .flatMap(text -> Endpoint.parseAddress(text).stream())
+                                    .toList();
+                    resolved.put(host, HostAddresses.of(addresses));
+                });
         cached.resolved = resolved;
-        cached.index = root.path("index").asLong();
-        if (root.has("emptySince")) {
-            cached.emptySince = Instant.ofEpochMilli(root.path("emptySince").asLong());
-        }
+        cached.index = saved.index();
+        cached.emptySince = saved.emptySince();
         return cached;
     }
 }

@@ -1,9 +1,8 @@
 package registry.haproxy.catalog;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +37,19 @@ public final class DesiredState {
 
     @GuardedBy("this")
     private final Map<String, CachedService> services = new LinkedHashMap<>();
+
+    /** The contents of the file. The order of the services shows which were published first. */
+    private record Saved(List<SavedService> services) {
+        Saved {
+            services = List.copyOf(services);
+        }
+    }
+
+    private record SavedService(String key, CachedService.Saved state) {
+        SavedService {
+            Objects.requireNonNull(state, "State is missing");
+        }
+    }
 
     /**
      * A snapshot of one service.
@@ -99,11 +112,10 @@ public final class DesiredState {
             return;
         }
         try {
-            JsonNode saved = Json.mapper().readTree(Files.readAllBytes(file));
-            for (Map.Entry<String, JsonNode> service : saved.properties()) {
-                services.put(service.getKey(), CachedService.fromJson(service.getValue()));
+            for (SavedService saved : Json.read(Files.readAllBytes(file), Saved.class).services()) {
+                services.put(saved.key(), CachedService.restore(saved.state()));
             }
-        } catch (IOException e) {
+        } catch (IOException | UncheckedIOException e) {
             log.warn(
                     "failed to read cached instances, starting without them: path={} error=\"{}\"",
                     file,
@@ -206,18 +218,16 @@ public final class DesiredState {
     /** Persists the last known instances if they have changed. Blocks until the file is fsynced. */
     public void save() throws IOException {
         // This method is not synchronized, because holding the lock during the fsync would delay
-        // updates from the registry. The lock is held only while toJson() takes a snapshot.
-        AtomicFile.write(file, Json.write(toJson()));
+        // updates from the registry. The lock is held only during snapshot().
+        AtomicFile.write(file, Json.write(snapshot()));
     }
 
-    private synchronized JsonNode toJson() {
-        ObjectNode root = Json.mapper().createObjectNode();
-        services.forEach((key, cached) -> {
-            if (cached.isKnown()) {
-                root.set(key, cached.toJson());
-            }
-        });
-        return root;
+    private synchronized Saved snapshot() {
+        return new Saved(
+                services.entrySet().stream()
+                        .filter(entry -> entry.getValue().isKnown())
+                        .map(entry -> new SavedService(entry.getKey(), entry.getValue().save()))
+                        .toList());
     }
 
     /**

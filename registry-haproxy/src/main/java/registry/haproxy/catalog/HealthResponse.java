@@ -1,8 +1,5 @@
 package registry.haproxy.catalog;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -15,8 +12,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.api.HealthCheck;
-import registry.api.json.Json;
+import registry.api.Weights;
+import registry.haproxy.catalog.HealthEntries.Entry;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
 import registry.haproxy.config.LogSanitizer;
@@ -43,27 +42,9 @@ public record HealthResponse(
         List<SkippedInstance> skipped) {
     private static final int MAX_NAME_LENGTH = 255;
 
-    /**
-     * Returns the entries of a response.
-     *
-     * @throws IOException if the body is not a JSON array
-     */
-    static List<JsonNode> entries(byte[] body) throws IOException {
-        JsonNode list;
-        try {
-            list = Json.mapper().readTree(body);
-        } catch (JsonProcessingException e) {
-            throw new IOException("response is not valid JSON: " + e.getOriginalMessage());
-        }
-        if (!list.isArray()) {
-            throw new IOException("response is not a JSON array");
-        }
-        return list.valueStream().toList();
-    }
-
     /** Returns the host names that must be resolved to serve these entries. */
-    static Set<String> hostnames(List<JsonNode> entries, ServiceConfig service) {
-        return entries.stream()
+    static Set<String> hostnames(HealthEntries entries, ServiceConfig service) {
+        return entries.readable().stream()
                 .filter(entry -> hasMeta(entry, service))
                 .flatMap(entry -> validAddress(entry, service).stream())
                 .filter(InstanceAddress::isHostname)
@@ -77,13 +58,13 @@ public record HealthResponse(
      * @throws IllegalArgumentException if the registration cannot be used. The message gives the
      *     reason.
      */
-    private static InstanceAddress validate(JsonNode entry, ServiceConfig service) {
-        validateName(entry.path("Service").path("ID").asText());
-        validateName(entry.path("Node").path("Node").asText());
+    private static InstanceAddress validate(Entry entry, ServiceConfig service) {
+        validateName(entry.service().id());
+        validateName(entry.node().node());
         return InstanceAddress.of(entry, service);
     }
 
-    private static Optional<InstanceAddress> validAddress(JsonNode entry, ServiceConfig service) {
+    private static Optional<InstanceAddress> validAddress(Entry entry, ServiceConfig service) {
         try {
             return Optional.of(validate(entry, service));
         } catch (IllegalArgumentException e) {
@@ -99,17 +80,17 @@ public record HealthResponse(
      * @param resolved the addresses of the host names. An instance yields one server for each.
      */
     static HealthResponse of(
-            List<JsonNode> entries, ServiceConfig service, Map<String, HostAddresses> resolved) {
+            HealthEntries response, ServiceConfig service, Map<String, HostAddresses> resolved) {
+        List<Entry> entries = response.readable();
         Map<Endpoint, DesiredServer> instances = new HashMap<>();
         Set<Endpoint> failing = new HashSet<>();
 
         Set<Endpoint> unselected = new HashSet<>();
-        List<SkippedInstance> skipped = new ArrayList<>();
+        List<SkippedInstance> skipped = new ArrayList<>(response.malformed());
         List<DesiredServer> held = new ArrayList<>();
-        for (JsonNode entry :
-                service.singleWriter() ? withoutStandbys(entries, service) : entries) {
-            String node = entry.path("Node").path("Node").asText();
-            String id = entry.path("Service").path("ID").asText();
+        for (Entry entry : service.singleWriter() ? withoutStandbys(entries, service) : entries) {
+            String node = entry.node().node();
+            String id = entry.service().id();
             String name = LogSanitizer.of(node + "/" + id);
             try {
                 InstanceAddress address = validate(entry, service);
@@ -165,13 +146,13 @@ public record HealthResponse(
      * <p>The writer is chosen without regard to whether its host name resolves. DNS results may
      * differ between hosts, and all controllers must choose the same writer.
      */
-    private static List<JsonNode> withoutStandbys(List<JsonNode> entries, ServiceConfig service) {
-        Map<Boolean, List<JsonNode>> byValidity =
+    private static List<Entry> withoutStandbys(List<Entry> entries, ServiceConfig service) {
+        Map<Boolean, List<Entry>> byValidity =
                 entries.stream()
                         .collect(
                                 Collectors.partitioningBy(
                                         entry -> validAddress(entry, service).isPresent()));
-        Optional<JsonNode> writer =
+        Optional<Entry> writer =
                 byValidity.getOrDefault(true, List.of()).stream()
                         .filter(entry -> hasMeta(entry, service) && isHealthy(entry))
                         .min(WriterOrder.of(service));
@@ -179,10 +160,9 @@ public record HealthResponse(
                 .toList();
     }
 
-    private static boolean isHealthy(JsonNode entry) {
-        return entry.path("Checks")
-                .valueStream()
-                .map(check -> check.path("Status").asText())
+    private static boolean isHealthy(Entry entry) {
+        return entry.checks().stream()
+                .map(HealthCheck::status)
                 .allMatch(status ->
                         status.equals(HealthCheck.PASSING) || status.equals(HealthCheck.WARNING));
     }
@@ -242,18 +222,18 @@ public record HealthResponse(
      * </ul>
      */
     private static Optional<DesiredServer> toDesiredServer(
-            JsonNode entry, Endpoint endpoint, String name, ServiceConfig service) {
+            Entry entry, Endpoint endpoint, String name, ServiceConfig service) {
         if (!hasMeta(entry, service)) {
             return Optional.empty();
         }
         boolean warning = false;
         boolean draining = false;
-        for (JsonNode check : entry.path("Checks")) {
-            String status = check.path("Status").asText();
+        for (HealthCheck check : entry.checks()) {
+            String status = check.status();
             if (status.equals(HealthCheck.WARNING)) {
                 warning = true;
             } else if (!status.equals(HealthCheck.PASSING)) {
-                if (!HealthCheck.isMaintenance(check.path("CheckID").asText())) {
+                if (!HealthCheck.isMaintenance(check.checkId())) {
                     return Optional.empty();
                 }
                 draining = true;
@@ -262,11 +242,9 @@ public record HealthResponse(
         if (warning && service.health().equals("passing")) {
             return Optional.empty();
         }
-        JsonNode instance = entry.path("Service");
-        int weight =
-                service.weights().equals("registration")
-                        ? weight(instance.path("Weights").path(warning ? "Warning" : "Passing"))
-                        : 1;
+        Weights weights = entry.service().weights();
+        int registered = warning ? weights.warning() : weights.passing();
+        int weight = service.weights().equals("registration") ? registered : 1;
         int subset = subset(entry, service.split());
         return Optional.of(new DesiredServer(endpoint, weight, draining, name, subset));
     }
@@ -275,34 +253,28 @@ public record HealthResponse(
      * Returns the 1-based position of the first subset in {@code split} that the entry matches, or
      * {@code NO_SUBSET} if it matches none.
      */
-    private static int subset(JsonNode entry, List<Subset> split) {
-        JsonNode instance = entry.path("Service");
+    private static int subset(Entry entry, List<Subset> split) {
         for (int i = 0; i < split.size(); i++) {
             Subset subset = split.get(i);
-            List<String> tags = instance.path("Tags").valueStream().map(JsonNode::asText).toList();
+            List<String> tags = entry.service().tags();
             // The registry's own tag filter ignores case, too.
             if (subset.tags().stream()
                             .allMatch(tag -> tags.stream().anyMatch(tag::equalsIgnoreCase))
-                    && containsAll(instance.path("Meta"), subset.meta())
-                    && containsAll(entry.path("Node").path("Meta"), subset.nodeMeta())) {
+                    && containsAll(entry.service().meta(), subset.meta())
+                    && containsAll(entry.node().meta(), subset.nodeMeta())) {
                 return i + 1;
             }
         }
         return DesiredServer.NO_SUBSET;
     }
 
-    private static boolean hasMeta(JsonNode entry, ServiceConfig service) {
-        return containsAll(entry.path("Service").path("Meta"), service.meta());
+    private static boolean hasMeta(Entry entry, ServiceConfig service) {
+        return containsAll(entry.service().meta(), service.meta());
     }
 
-    private static boolean containsAll(JsonNode meta, Map<String, String> required) {
+    private static boolean containsAll(
+            @Nullable Map<String, String> meta, Map<String, String> required) {
         return required.entrySet().stream()
-                .allMatch(pair -> meta.path(pair.getKey()).asText("").equals(pair.getValue()));
-    }
-
-    private static int weight(JsonNode weight) {
-        return weight.isIntegralNumber() && weight.canConvertToInt()
-                ? Math.max(0, weight.intValue())
-                : 1;
+                .allMatch(pair -> meta != null && pair.getValue().equals(meta.get(pair.getKey())));
     }
 }

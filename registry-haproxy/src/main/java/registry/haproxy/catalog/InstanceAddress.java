@@ -1,10 +1,11 @@
 package registry.haproxy.catalog;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import registry.api.NodeService;
+import registry.haproxy.catalog.HealthEntries.Entry;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
@@ -27,13 +28,10 @@ record InstanceAddress(String host, int port) {
      * @throws IllegalArgumentException if the address or port is invalid, or if the address is a
      *     host name and the service does not allow host names. The message gives the reason.
      */
-    static InstanceAddress of(JsonNode entry, ServiceConfig service) {
-        int port = port(entry.path("Service"), service);
-        String serviceAddress = entry.path("Service").path("Address").asText();
-        String host =
-                serviceAddress.isEmpty()
-                        ? entry.path("Node").path("Address").asText()
-                        : serviceAddress;
+    static InstanceAddress of(Entry entry, ServiceConfig service) {
+        int port = port(entry.service(), service);
+        String serviceAddress = entry.service().address();
+        String host = serviceAddress.isEmpty() ? entry.node().address() : serviceAddress;
         var address = new InstanceAddress(host, port);
         if (!address.isHostname()) {
             address.endpoint(InetAddress.ofLiteral(host));
@@ -50,24 +48,28 @@ record InstanceAddress(String host, int port) {
         return address;
     }
 
-    private static int port(JsonNode instance, ServiceConfig service) {
+    private static int port(NodeService instance, ServiceConfig service) {
         if (service.port() != null) {
             return service.port();
         }
         String key = service.portFromMeta();
-        JsonNode port = key == null ? instance.path("Port") : instance.path("Meta").path(key);
-        if (key != null && port.isMissingNode()) {
+        if (key == null) {
+            return parsePort(Integer.toString(instance.port()));
+        }
+        String port = instance.meta() == null ? null : instance.meta().get(key);
+        if (port == null) {
             throw new IllegalArgumentException(
                     "port_from_meta is set to "
                             + LogSanitizer.quoted(key)
                             + ", but the instance's Meta has no such key");
         }
-        String digits = key == null ? port.toString() : port.asText();
+        return parsePort(port);
+    }
+
+    private static int parsePort(String digits) {
         if (!digits.matches("[1-9][0-9]{0,4}") || Integer.parseInt(digits) > 65535) {
             throw new IllegalArgumentException(
-                    "port "
-                            + LogSanitizer.of(port.toString())
-                            + " is not a number from 1 to 65535");
+                    "port " + LogSanitizer.quoted(digits) + " is not a number from 1 to 65535");
         }
         return Integer.parseInt(digits);
     }

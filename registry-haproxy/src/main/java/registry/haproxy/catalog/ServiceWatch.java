@@ -1,6 +1,5 @@
 package registry.haproxy.catalog;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
@@ -13,6 +12,7 @@ import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,9 +67,15 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      *
      * @param unfiltered the entries returned by a second query that omits the service's selectors.
      *     That query is sent only if {@code entries} contains no healthy, draining or failing
-     *     instance, so this list is normally empty.
+     *     instance, so there are normally none.
      */
-    private record Response(List<JsonNode> entries, List<JsonNode> unfiltered, long index) {}
+    private record Response(HealthEntries entries, HealthEntries unfiltered, long index) {}
+
+    /** An entry in a request to {@code /v1/internal/acl/authorize}. */
+    private record Permission(String resource, String segment, String access) {}
+
+    /** The response to a {@link Permission}. */
+    private record Decision(boolean allow) {}
 
     /**
      * Creates a watch. Call {@link #run} or {@link #queryOnce} to use it.
@@ -183,16 +189,16 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 response.index()
                         .orElseThrow(
                                 () -> new IOException("response has no X-Consul-Index header"));
-        List<JsonNode> entries = HealthResponse.entries(response.body());
+        HealthEntries entries = HealthEntries.parse(response.body());
         HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
-        List<JsonNode> unfiltered = List.of();
+        HealthEntries unfiltered = HealthEntries.NONE;
         String unfilteredPath = SELECTOR_PARAMETERS.matcher(path).replaceAll("");
         if (health.instances().isEmpty()
                 && health.failing().isEmpty()
                 && !unfilteredPath.equals(path)) {
             // Repeat the query without its tag, node-meta and filter parameters. This shows whether
             // the instances were deregistered or only stopped matching those parameters.
-            unfiltered = HealthResponse.entries(client.get(unfilteredPath, REQUEST_TIMEOUT).body());
+            unfiltered = HealthEntries.parse(client.get(unfilteredPath, REQUEST_TIMEOUT).body());
         }
         if (health.instances().isEmpty()
                 && (response.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
@@ -226,16 +232,15 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      */
     private boolean canReadKnownInstances(RegistryClient client)
             throws IOException, InterruptedException {
-        List<Map<String, String>> permissions = new ArrayList<>();
+        List<Permission> permissions = new ArrayList<>();
         for (DesiredServer known : desired.lastKnownInstances(service.key())) {
             String node = known.name().replaceFirst("/.*", "");
-            permissions.add(Map.of("Resource", "node", "Access", "read", "Segment", node));
+            permissions.add(new Permission("node", node, "read"));
         }
         if (permissions.isEmpty()) {
             return true;
         }
-        permissions.addFirst(
-                Map.of("Resource", "service", "Access", "read", "Segment", service.service()));
+        permissions.addFirst(new Permission("service", service.service(), "read"));
         byte[] body =
                 Json.write(permissions.stream().distinct().limit(MAX_PERMISSION_CHECKS).toList());
         RegistryClient.Response response =
@@ -243,9 +248,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         // The agent responds with 401 if ACLs are disabled.
         return response.status() == 401
                 || response.isOk()
-                        && Json.tree(response.body())
-                                .valueStream()
-                                .allMatch(permission -> permission.path("Allow").asBoolean());
+                        && Stream.of(Json.read(response.body(), Decision[].class))
+                                .allMatch(Decision::allow);
     }
 
     private void resolveAndPublish(Response response) throws InterruptedException {

@@ -1,7 +1,9 @@
 package registry.haproxy.catalog;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Comparator;
+import java.util.Objects;
+import registry.api.NodeService;
+import registry.haproxy.catalog.HealthEntries.Entry;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
@@ -16,26 +18,26 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 final class WriterOrder {
     private WriterOrder() {}
 
-    static Comparator<JsonNode> of(ServiceConfig service) {
-        return Comparator.<JsonNode>comparingLong(entry -> eligibleSince(entry, service))
-                .thenComparing(entry -> entry.path("Node").path("Node").asText())
-                .thenComparing(entry -> entry.path("Service").path("ID").asText());
+    static Comparator<Entry> of(ServiceConfig service) {
+        return Comparator.<Entry>comparingLong(entry -> eligibleSince(entry, service))
+                .thenComparing(entry -> entry.node().node())
+                .thenComparing(entry -> entry.service().id());
     }
 
-    private static long eligibleSince(JsonNode entry, ServiceConfig service) {
-        JsonNode instance = entry.path("Service");
+    private static long eligibleSince(Entry entry, ServiceConfig service) {
+        NodeService instance = entry.service();
         // Consul does not report PassingIndex, so fall back to the index at which the instance was
         // registered.
-        long index = entry.path("PassingIndex").asLong(instance.path("CreateIndex").asLong());
+        long index = Objects.requireNonNullElse(entry.passingIndex(), instance.createIndex());
         // The response does not show when the instance started to match the configured tags,
         // metadata or filter. Assume the latest possible time: the last change to the service or
         // the node, depending on which of them the settings apply to.
         boolean hasFilter = service.filter() != null;
         if (hasFilter || !service.tags().isEmpty() || !service.meta().isEmpty()) {
-            index = Math.max(index, instance.path("ModifyIndex").asLong());
+            index = Math.max(index, instance.modifyIndex());
         }
         if (hasFilter || !service.nodeMeta().isEmpty()) {
-            index = Math.max(index, entry.path("Node").path("ModifyIndex").asLong());
+            index = Math.max(index, entry.node().modifyIndex());
         }
         return index;
     }

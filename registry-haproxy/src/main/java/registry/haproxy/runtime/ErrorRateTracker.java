@@ -48,7 +48,12 @@ public final class ErrorRateTracker {
                                     + count(row, "hrsp_4xx")
                             : sessions - failures;
             return new Counters(
-                    sessions, successes, failures, count(row, "econ"), count(row, "eresp"), count(row, "qcur") > 0);
+                    sessions,
+                    successes,
+                    failures,
+                    count(row, "econ"),
+                    count(row, "eresp"),
+                    count(row, "qcur") > 0);
         }
 
         String causeSince(Counters previous, String connectCause) {

@@ -155,8 +155,10 @@ class DesiredStateTest {
                         "",
                         "{",
                         "[]",
-                        "{\"web\": 7}",
-                        "{\"web\": {\"members\": [{\"address\": \"x\\ny\", \"port\": 80}]}}")) {
+                        "{\"Services\": [7]}",
+                        "{\"Services\": [null]}",
+                        "{\"Services\": [{\"Key\": \"web\"}]}",
+                        "{\"Services\": [{\"Key\": \"web\", \"State\": {\"Query\": \"/v1/health/service/web\", \"Instances\": [{\"Address\": \"x\\ny\", \"Port\": 80}]}}]}")) {
             Files.writeString(directory.resolve("last-good.json"), text);
             assertThat(open().instances(service("")).orElse(List.of())).as(text).isEmpty();
         }

@@ -3,7 +3,6 @@ package registry.haproxy.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
@@ -35,7 +34,7 @@ class HealthResponseTest {
         ServiceConfig web = config(extra).services().getFirst();
         String body = "[" + String.join(",", entries) + "]";
         return HealthResponse.of(
-                HealthResponse.entries(body.getBytes(StandardCharsets.UTF_8)),
+                HealthEntries.parse(body.getBytes(StandardCharsets.UTF_8)),
                 web,
                 Map.of(
                         "db.example",
@@ -148,9 +147,28 @@ class HealthResponseTest {
                 "1e3"
             })
     void skipsInstanceWithInvalidPort(String port) throws IOException {
-        HealthResponse response = parse("", plain("bad", "10.0.0.1", port));
-        assertThat(response.instances()).isEmpty();
-        assertThat(response.skipped()).hasSize(1);
+        HealthResponse response =
+                parse("", plain("bad", "10.0.0.1", port), plain("good", "10.0.0.2", "80"));
+        assertThat(response.instances()).extracting(DesiredServer::name).containsExactly("n1/good");
+        assertThat(response.skipped()).extracting(SkippedInstance::name).containsExactly("n1/bad");
+    }
+
+    /** The entry has the form of Consul's response, and a field that no version has yet. */
+    @Test
+    void readsResponseOfConsulOrNewerAgent() throws IOException {
+        String entry =
+                """
+                {"Node":{"ID":"","Node":"n1","Address":"10.0.0.9","TaggedAddresses":null,"Meta":null},
+                 "Service":{"ID":"a","Service":"web","Tags":null,"Address":"","Meta":null,"Port":80,
+                   "Weights":{"Passing":1,"Warning":1},"Proxy":{"MeshGateway":{},"Expose":{}},
+                   "Connect":{},"PeerName":"","Future":{"a":[1]}},
+                 "Checks":[{"CheckID":"serfHealth","Status":"passing","ServiceTags":null,"Definition":{}},
+                   {"CheckID":"c","Status":"passing","Interval":"10s","ExposedPort":0,"Definition":
+                     {"Interval":"10s","Timeout":"0s","HTTP":"http://a","Header":{"a":["b"]}}}]}
+                """;
+        assertThat(parse("", entry).instances())
+                .extracting(server -> server.endpoint().toString())
+                .containsExactly("10.0.0.9:80");
     }
 
     @Test
@@ -206,7 +224,7 @@ class HealthResponseTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "{}", "null", "7", "[", "<html>", "\"x\""})
     void rejectsResponseThatIsNotJsonArray(String body) {
-        assertThatThrownBy(() -> HealthResponse.entries(body.getBytes(StandardCharsets.UTF_8)))
+        assertThatThrownBy(() -> HealthEntries.parse(body.getBytes(StandardCharsets.UTF_8)))
                 .isInstanceOf(IOException.class);
     }
 
@@ -357,8 +375,8 @@ class HealthResponseTest {
 
     @Test
     void servesEveryAddressOfANameButOnlyTheLowestAsWriter() throws IOException {
-        List<JsonNode> entries =
-                HealthResponse.entries(
+        HealthEntries entries =
+                HealthEntries.parse(
                         ("[" + candidate("a", "db.example", 1, 1) + "]")
                                 .getBytes(StandardCharsets.UTF_8));
         HostAddresses addresses =
