@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -49,7 +50,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     private String advertise(String bind) {
         String text = settings.getString("advertise_addr");
         if (!text.isEmpty()) {
-            return advertisable("advertise_addr", text);
+            return advertisable("advertise_addr", expanded("advertise_addr", text));
         }
         if (!IpAddresses.isAny(bind)) {
             return bind;
@@ -113,7 +114,8 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
                                         + "servers by IP address or DNS name")
                                 .formatted(key, provider.group(1)));
             } else if (text.contains("{{")) {
-                nodes.addAll(List.of(expanded(key, text).split("\\s+", -1)));
+                AddressTemplate.expandOptional(key, text, hostDefaults, warnings)
+                        .ifPresent(found -> nodes.addAll(List.of(found.split("\\s+", -1))));
             } else if (!text.isBlank()) {
                 nodes.add(text.strip());
             }
@@ -126,8 +128,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
      * variants. The added entries replace configured entries with the same name.
      */
     private SortedMap<String, String> tagged(String advertise) {
-        String text = settings.getString("advertise_addr_wan");
-        String advertiseWan = text.isEmpty() ? advertise : advertisable("advertise_addr_wan", text);
+        String advertiseWan = optionalAddress("advertise_addr_wan").orElse(advertise);
         var tagged = new TreeMap<>(settings.getStringMap("tagged_addresses"));
         tagged.put("lan", advertise);
         tagged.put("lan_" + family(advertise), advertise);
@@ -141,25 +142,29 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     private void putFamily(SortedMap<String, String> tagged, String tag, String key) {
-        String text = settings.getString(key);
-        if (!text.isEmpty()) {
-            String address = advertisable(key, text);
-            throwIf(
-                    !key.endsWith(family(address)),
-                    "%s: \"%s\" is an %s address",
-                    key,
-                    text,
-                    family(address));
-            tagged.put(tag, address);
-        }
+        optionalAddress(key)
+                .ifPresent(address -> {
+                    throwIf(
+                            !key.endsWith(family(address)),
+                            "%s: \"%s\" is an %s address",
+                            key,
+                            settings.getString(key),
+                            family(address));
+                    tagged.put(tag, address);
+                });
+    }
+
+    private Optional<String> optionalAddress(String key) {
+        return AddressTemplate.expandOptional(key, settings.getString(key), hostDefaults, warnings)
+                .map(text -> advertisable(key, text));
     }
 
     private static String family(String address) {
         return IpAddresses.isV4(address) ? "ipv4" : "ipv6";
     }
 
-    private String advertisable(String key, String text) {
-        String address = ip(key, expanded(key, text));
+    private static String advertisable(String key, String text) {
+        String address = ip(key, text);
         throwIf(IpAddresses.isAny(address), "Advertise address cannot be 0.0.0.0, :: or [::]");
         return address;
     }

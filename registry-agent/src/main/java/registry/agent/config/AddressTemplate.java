@@ -1,7 +1,5 @@
 package registry.agent.config;
 
-import static registry.agent.config.ConfigException.throwIf;
-
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -10,6 +8,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -52,8 +52,32 @@ record AddressTemplate(String key, HostDefaults host) {
     /**
      * Replaces each template action (an expression in double braces) in {@code text} with its
      * result. {@code key} names the setting in error messages.
+     *
+     * @throws ConfigException if the template is invalid or matches no address
      */
     static String expand(String key, String text, HostDefaults host) {
+        return tryExpand(key, text, host)
+                .orElseThrow(() -> new ConfigException(noMatch(key, text)));
+    }
+
+    /**
+     * Expands an optional address or a list entry. Returns empty if {@code text} is empty, and with
+     * a warning if the template matches no address.
+     */
+    static Optional<String> expandOptional(
+            String key, String text, HostDefaults host, Consumer<String> warnings) {
+        Optional<String> expanded = tryExpand(key, text, host);
+        if (expanded.isEmpty()) {
+            warnings.accept(noMatch(key, text) + ", so it has no effect");
+        }
+        return expanded.filter(address -> !address.isEmpty());
+    }
+
+    private static String noMatch(String key, String text) {
+        return "%s: %s: no address of this host matches the template".formatted(key, text);
+    }
+
+    private static Optional<String> tryExpand(String key, String text, HostDefaults host) {
         Matcher action = ACTION.matcher(text);
         var expanded = new StringBuilder();
         boolean any = false;
@@ -63,12 +87,7 @@ record AddressTemplate(String key, HostDefaults host) {
             action.appendReplacement(expanded, Matcher.quoteReplacement(value));
         }
         String result = action.appendTail(expanded).toString().strip();
-        throwIf(
-                any && result.isEmpty(),
-                "%s: %s: no address of this host matches the template",
-                key,
-                text);
-        return any ? result : text;
+        return any ? Optional.of(result).filter(value -> !value.isEmpty()) : Optional.of(text);
     }
 
     /**

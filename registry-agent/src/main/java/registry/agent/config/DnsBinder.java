@@ -87,7 +87,9 @@ record DnsBinder(
         }
         var all = new LinkedHashSet<InetSocketAddress>();
         for (String text : texts) {
-            String expanded = AddressTemplate.expand("recursors", text, hostDefaults);
+            String expanded =
+                    AddressTemplate.expandOptional("recursors", text, hostDefaults, warnings)
+                            .orElse("");
             for (String address : expanded.strip().split("\\s+", -1)) {
                 if (!address.isEmpty()) {
                     recursor(address).ifPresent(all::add);

@@ -1017,6 +1017,47 @@ class ConfigLoaderTest {
                 .startsWith("Multiple public IPv6 addresses found (2a00::7, 2a00::8):");
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "advertise_addr_wan = %s",
+                "advertise_addr_ipv4 = %s",
+                "advertise_addr_ipv6 = %s",
+                "advertise_addr_wan_ipv4 = %s",
+                "advertise_addr_wan_ipv6 = %s",
+                "retry_join = [%s]",
+                "retry_join_wan = [%s]",
+                "recursors = [%s]"
+            })
+    void leavesOptionalAddressUnsetIfTemplateMatchesNothing(String setting) {
+        sources.host("10.0.0.1/24").file("a.hcl", "server = true");
+        AgentConfig unset = sources.config();
+
+        sources.file("b.hcl", setting.formatted("\"{{ GetInterfaceIP `vpn0` }}\""));
+
+        assertThat(sources.config()).usingRecursiveComparison().isEqualTo(unset);
+        assertThat(sources.load().warnings())
+                .containsOnlyOnce(
+                        setting.split(" ", -1)[0]
+                                + ": {{ GetInterfaceIP `vpn0` }}: no address of this host matches the template, so it has no effect");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "bind_addr = %s",
+                "advertise_addr = %s",
+                "client_addr = %s",
+                "serf_lan = %s",
+                "addresses { http = %s }"
+            })
+    void rejectsRequiredAddressIfTemplateMatchesNothing(String setting) {
+        sources.host("10.0.0.1/24")
+                .file("a.hcl", setting.formatted("\"{{ GetInterfaceIP `vpn0` }}\""));
+
+        assertThat(sources.loadError()).endsWith("no address of this host matches the template");
+    }
+
     @Test
     void expandsAddressTemplates() throws ConfigException {
         sources.host("10.0.0.1/24", "10.9.0.1/24", "8.8.8.8/24")
