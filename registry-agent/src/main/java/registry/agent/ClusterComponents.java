@@ -248,7 +248,7 @@ final class ClusterComponents {
      * optional WAN address translation.
      */
     ServerClient servers(Metrics metrics) {
-        var metered = new MeteredServerClient(router, metrics, server == null);
+        var metered = new MeteredServerClient(router, metrics);
         return new DatacenterFailoverClient(
                 config.wan().translateAddrs() ? new WanAddressTranslator(metered) : metered);
     }

@@ -13,20 +13,14 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     private final ServerClient serverClient;
     private final Metrics metrics;
     private final Series queries;
+    private final Series calls;
     private final Map<String, Series> timers = new ConcurrentHashMap<>();
 
-    /** The {@code client.rpc} counter, or null on a server. */
-    private final @Nullable Series calls;
-
-    /**
-     * @param remote true on a client agent. Only client agents report the {@code client.rpc} and
-     *     {@code client.rpc.failed} metrics.
-     */
-    public MeteredServerClient(ServerClient serverClient, Metrics metrics, boolean remote) {
+    public MeteredServerClient(ServerClient serverClient, Metrics metrics) {
         this.serverClient = serverClient;
         this.metrics = metrics;
         queries = metrics.counter("rpc.query");
-        calls = remote ? metrics.counter("client.rpc") : null;
+        calls = metrics.counter("client.rpc");
     }
 
     @Override
@@ -56,14 +50,12 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
         ApiResponse response = serverClient.tryQuery(request);
         if (response != null) {
             queries.count();
+            calls.count();
         }
         return response;
     }
 
     private ApiResponse callAndCount(ServerRequest request) throws InterruptedException {
-        if (calls == null) {
-            return serverClient.call(request);
-        }
         calls.count();
         try {
             return serverClient.call(request);

@@ -243,7 +243,7 @@ class MetricsTest {
     @Test
     void measuresWritesUnderConsulNames() throws InterruptedException {
         Metrics metrics = metrics(plain());
-        var metered = new MeteredServerClient(new StubServers(), metrics, false);
+        var metered = new MeteredServerClient(new StubServers(), metrics);
         metered.call(DESTROY);
         metered.call(ServerRequest.of(KvEndpoint.PUT, "k"));
         assertThat(metrics.report().samples())
@@ -252,15 +252,15 @@ class MetricsTest {
     }
 
     @Test
-    void countsRpcsAndFailuresOnClientAgent() throws InterruptedException {
+    void countsRpcsAndFailures() throws InterruptedException {
         Metrics metrics =
                 metrics(
                         new Telemetry(
                                 Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
-        var succeeding = new MeteredServerClient(new StubServers(), metrics, true);
+        var succeeding = new MeteredServerClient(new StubServers(), metrics);
         succeeding.call(DESTROY);
         for (ApiException error : List.of(ApiException.noLeader(), ApiException.notFound("x"))) {
-            var failing = new MeteredServerClient(new Failing(error), metrics, true);
+            var failing = new MeteredServerClient(new Failing(error), metrics);
             assertThatThrownBy(() -> failing.call(DESTROY)).isSameAs(error);
             ServerRequest read = ServerRequest.of(CatalogEndpoint.NODES);
             assertThatThrownBy(() -> failing.call(read)).isSameAs(error);
