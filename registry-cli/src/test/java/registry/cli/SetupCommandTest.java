@@ -230,9 +230,11 @@ class SetupCommandTest {
             assertThat(command.replaceAll("'[^']*'", ""))
                     .as("the unquoted part of the command")
                     .matches("[\\w =,.:+/-]+");
-            List<String> args = Stream.of(command.replace("'", "").split(" ")).skip(2).toList();
+            assertThat(command).contains(" -bind=ADDRESS ");
+            String typed = command.replace("ADDRESS", "10.0.0.8").replace("'", "");
+            List<String> args = Stream.of(typed.split(" ")).skip(2).toList();
             Path directory = Files.createTempDirectory(root, "other");
-            assertThat(setup(directory, key + "\n", with(args, "-bind=10.0.0.8")).code()).isZero();
+            assertThat(setup(directory, key + "\n", args).code()).isZero();
             var other = new Node(isServer, servers, first.hasAcls, first.datacenter);
             assertConfigures(directory, other, key, "10.0.0.8");
         }
@@ -277,6 +279,7 @@ class SetupCommandTest {
         Result result = setup(root, "", List.of("-server", "-acl"));
         if (addresses.size() == 1) {
             assertThat(load(root).config().addresses().bind()).isEqualTo(addresses.getFirst());
+            assertThat(result.out()).contains("registry setup -client").doesNotContain("-bind");
         } else {
             assertThat(result.err()).contains("Set -bind", String.join(", ", addresses));
         }

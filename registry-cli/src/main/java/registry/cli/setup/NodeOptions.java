@@ -71,14 +71,19 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
                 hasAcls);
     }
 
-    /** Returns the shell command that sets up a node with these options. */
-    String command() {
+    /**
+     * Returns the shell command that sets up a node with these options.
+     *
+     * @param needsBind whether to include {@code -bind} with a placeholder for the node's address
+     */
+    String command(boolean needsBind) {
         String join = String.join(",", servers);
         return "registry setup "
                 + (isServer ? "-server" : "-client")
                 + (hasAcls ? " -acl" : " -acl=false")
                 + (datacenter.equals(DEFAULT_DATACENTER) ? "" : " -datacenter=" + datacenter)
                 + (join.contains("[") ? " -join='" + join + "'" : " -join=" + join)
+                + (needsBind ? " -bind=ADDRESS" : "")
                 + " -encrypt=-";
     }
 

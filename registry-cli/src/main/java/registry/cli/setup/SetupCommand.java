@@ -68,7 +68,7 @@ public final class SetupCommand {
         printStep(terminal, "Start the agent:", startCommand(file));
         // A key that was passed in is never printed, so that it stays out of automation logs.
         if (options.isServer() && !flags.isGiven("encrypt")) {
-            printJoinSteps(terminal, options, address, key);
+            printJoinSteps(terminal, options, address, key, flags.isGiven("bind"));
         }
         if (options.hasAcls() && options.canBootstrap() && !flags.isGiven("encrypt")) {
             printStep(
@@ -169,7 +169,7 @@ public final class SetupCommand {
     }
 
     private static void printJoinSteps(
-            Terminal terminal, NodeOptions options, String address, String key) {
+            Terminal terminal, NodeOptions options, String address, String key, boolean needsBind) {
         if (options.servers().isEmpty() && InetAddress.ofLiteral(address).isLoopbackAddress()) {
             return;
         }
@@ -178,11 +178,15 @@ public final class SetupCommand {
                 options.servers().size() > 1
                         ? "On each of the other servers, run:"
                         : "To add a server, run this command on its host:",
-                options.forOtherNode(true, address).command());
+                options.forOtherNode(true, address).command(needsBind));
         printStep(
                 terminal,
                 "On each client node, run:",
-                options.forOtherNode(false, address).command());
+                options.forOtherNode(false, address).command(needsBind));
+        if (needsBind) {
+            terminal.println(
+                    "\nReplace ADDRESS with the address of the host that runs the command.");
+        }
         printStep(terminal, "These commands prompt for the gossip key. Keep it secret:", key);
     }
 
