@@ -11,6 +11,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -95,12 +97,18 @@ final class ReloadIT {
         assertThat(response.text()).contains("zz.json").contains("prot");
         assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(1);
 
-        agent.signal("HUP");
+        Launcher.Result reload = runExecReload();
+        assertThat(reload.exit()).isEqualTo(1);
+        assertThat(reload.err()).contains("zz.json", "prot");
         await().until(() -> agent.log().contains("zz.json"));
+        await().untilAsserted(() -> assertThat(summary()).contains("reload failed"));
+        assertThat(summary()).doesNotContain("zz.json", "prot");
         assertThat(agent.isReady()).isTrue();
 
         Files.delete(consulD.resolve("zz.json"));
-        put("/v1/agent/reload", "");
+        reload = runExecReload();
+        assertThat(reload.exit()).as(reload.all()).isZero();
+        await().untilAsserted(() -> assertThat(summary()).doesNotContain("reload failed"));
         await().untilAsserted(() -> {
             assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(99);
             assertThat(instance("cache").isMissingNode()).isTrue();
@@ -119,6 +127,23 @@ final class ReloadIT {
         put("/v1/agent/reload", "");
         await().until(() -> agent.log().contains("reloaded"));
         assertThat(agent.log()).doesNotContain("need a restart");
+    }
+
+    /** Runs the commands of {@code systemctl reload registry}. */
+    private Launcher.Result runExecReload() throws IOException {
+        String prefix = "ExecReload=";
+        String script =
+                Files.readAllLines(Launcher.home().resolve("etc/systemd/registry.service")).stream()
+                        .filter(line -> line.startsWith(prefix))
+                        .map(line -> line.substring(prefix.length()))
+                        .collect(Collectors.joining("\n"))
+                        .replace("/opt/registry", Launcher.home().toString());
+        return Launcher.run(
+                List.of("sh", "-ec", script), Map.of("MAINPID", String.valueOf(agent.pid())), "");
+    }
+
+    private String summary() throws Exception {
+        return get("/v1/health/summary").toString();
     }
 
     private void writeConfig(String name, String text) throws IOException {

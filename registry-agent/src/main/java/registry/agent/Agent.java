@@ -370,11 +370,19 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     @Override
-    public List<String> reload() {
+    public synchronized List<String> reload() {
         status.reloading();
         AgentLog.reopenFile();
         try {
-            return reloader.run();
+            List<String> restartKeys = reloader.run();
+            warning("reload").accept("");
+            return restartKeys;
+        } catch (RuntimeException e) {
+            // The error can quote a secret from a file, and every member receives the warning.
+            warning("reload")
+                    .accept(
+                            "the last configuration reload failed, and a restart may fail too; see the agent's log, correct the error and reload again");
+            throw e;
         } finally {
             certificates.announce(cluster.members);
             status.reloaded();

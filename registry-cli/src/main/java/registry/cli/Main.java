@@ -176,7 +176,10 @@ public final class Main {
         ACTIONS.put("test-cluster", TestClusterCommand::run);
         ACTIONS.put("tls ca create", tls::createCa);
         ACTIONS.put("tls cert create", tls::issue);
-        ACTIONS.put("validate", OfflineCommands::validate);
+        ACTIONS.put(
+                "validate",
+                (flags, terminal, _) ->
+                        OfflineCommands.validate(flags, terminal, COMMANDS.flags("agent")));
         ACTIONS.put("version", OfflineCommands::version);
         ACTIONS.put("watch", WatchCommand::run);
         ACTIONS.put("why", HealthCommands::why);

@@ -7,6 +7,7 @@ import static java.util.stream.Collectors.mapping;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -22,6 +23,7 @@ import registry.agent.config.DefinitionBinder.Bound;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.SourceReader.Source;
 import registry.agent.config.SourceValidator.KeyUsage;
+import registry.common.tls.TlsFiles;
 
 /**
  * Loads the agent's configuration with the precedence rules of Consul 1.9.8. Each source is read
@@ -152,6 +154,23 @@ public final class ConfigLoader {
             return new Validation(List.of(String.valueOf(e.getMessage())), loader.warnings);
         }
         return new Validation(loader.errors, loader.warnings);
+    }
+
+    /** Validates everything that an agent loads from {@code sources}, including its TLS files. */
+    public static Validation validate(ConfigSources sources) {
+        try {
+            LoadedConfig loaded = load(sources);
+            AgentConfig config = loaded.config();
+            if (!config.https().addresses().isEmpty()) {
+                config.https().files().load(TlsFiles.Trust.CA);
+            }
+            if (config.rpcTls().isUsed()) {
+                config.rpcTls().files().load(TlsFiles.Trust.CA);
+            }
+            return new Validation(loaded.errors(), loaded.warnings());
+        } catch (ConfigException | IOException e) {
+            return new Validation(List.of(String.valueOf(e.getMessage())), List.of());
+        }
     }
 
     /**

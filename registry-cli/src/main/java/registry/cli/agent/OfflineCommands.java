@@ -2,6 +2,9 @@ package registry.cli.agent;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -58,9 +61,19 @@ public final class OfflineCommands {
                 AgentFlags.settings(flags.given()));
     }
 
-    /** Validates a complete configuration, or files with only service and check definitions. */
-    public static void validate(Flags flags, Terminal terminal, AgentConnection agent) {
-        if (flags.arguments().isEmpty()) {
+    /**
+     * Validates a complete configuration, files with only service and check definitions, or the
+     * configuration of a running agent.
+     *
+     * @param agentFlags the unparsed flags of the {@code agent} command
+     */
+    public static void validate(Flags flags, Terminal terminal, Flags agentFlags) {
+        boolean hasPid = flags.isGiven("pid");
+        if (hasPid && (!flags.arguments().isEmpty() || flags.isOn("from-consul"))) {
+            throw CommandException.usageError(
+                    "-pid cannot be combined with files or -from-consul.");
+        }
+        if (!hasPid && flags.arguments().isEmpty()) {
             throw new CommandException("Must specify at least one config file or directory");
         }
         if (flags.isOn("from-consul")) {
@@ -68,7 +81,9 @@ public final class OfflineCommands {
             return;
         }
         ConfigLoader.Validation result =
-                ConfigLoader.validate(flags.arguments(), flags.get("config-format"));
+                hasPid
+                        ? ConfigLoader.validate(sourcesOf(flags.get("pid"), agentFlags))
+                        : ConfigLoader.validate(flags.arguments(), flags.get("config-format"));
         boolean isValid = result.errors().isEmpty();
         if (flags.isJson()) {
             terminal.printJson(
@@ -89,6 +104,35 @@ public final class OfflineCommands {
         if (!isValid) {
             throw new CommandException("");
         }
+    }
+
+    /** Returns the configuration sources that the command line of a running agent names. */
+    private static ConfigSources sourcesOf(String pid, Flags agentFlags) {
+        Path process = Path.of("/proc", pid);
+        try {
+            // Renaming the process pads its command line with empty arguments, which are not flags.
+            List<String> args =
+                    List.of(Files.readString(process.resolve("cmdline")).split("\0", -1));
+            int command = args.indexOf("agent");
+            if (command < 0) {
+                throw new CommandException(
+                        "Invalid -pid %s: the process is not an agent.".formatted(pid));
+            }
+            agentFlags.parse(args.subList(command + 1, args.size()), Flags.Trailing.NONE);
+        } catch (IOException e) {
+            throw new CommandException(
+                    "Invalid -pid %s: expected the ID of a running process.".formatted(pid));
+        }
+        ConfigSources given = sources(agentFlags);
+        Path workingDirectory = process.resolve("cwd");
+        return new ConfigSources(
+                given.devMode(),
+                given.paths().stream()
+                        .map(path -> workingDirectory.resolve(path).toString())
+                        .toList(),
+                given.format(),
+                given.fragments(),
+                given.flags());
     }
 
     private static void report(Flags flags, Terminal terminal) {

@@ -100,7 +100,7 @@ public final class TransportTls {
                     !serverName.isEmpty());
         }
 
-        private TlsFiles files() {
+        public TlsFiles files() {
             return new TlsFiles(
                     TlsFile.of("ca_file", ca),
                     TlsFile.of("cert_file", certificate),
