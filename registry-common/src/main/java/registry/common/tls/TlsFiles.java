@@ -17,6 +17,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import javax.crypto.spec.PBEParameterSpec;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -48,6 +49,17 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
      * memory.
      */
     private static final char[] NO_PASSWORD = {};
+
+    /**
+     * The cheapest protection that a PKCS #12 store accepts for a key. By default, the store
+     * derives a key from the password with 10,000 iterations, which takes a fifth of an agent's
+     * startup.
+     */
+    private static final PasswordProtection NO_PROTECTION =
+            new PasswordProtection(
+                    NO_PASSWORD,
+                    "PBEWithHmacSHA256AndAES_128",
+                    new PBEParameterSpec(new byte[8], 1));
 
     public enum Trust {
         /** Trusts the CAs in {@code ca}. If no CA file is configured, no peer is trusted. */
@@ -150,8 +162,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             KeyManager[] keys = null;
             if (certificate != null && key != null) {
                 KeyStore store = emptyStore();
-                store.setEntry(
-                        "own", loadKeyPair(certificate, key), new PasswordProtection(NO_PASSWORD));
+                store.setEntry("own", loadKeyPair(certificate, key), NO_PROTECTION);
                 chain = store.getCertificateChain("own");
                 var managers =
                         KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
