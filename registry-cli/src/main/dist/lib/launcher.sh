@@ -127,6 +127,7 @@ exec_java() {
     # - Compact object headers are off. They would save a tenth of the heap, but the class alignment that they require
     #   costs an extra 3 MB for 8,000 classes.
     # - AOTReplayTraining is off, because compiling the training run's hot methods takes longer than most commands run.
+    # - AOTAdapterCaching is off, because it stores machine code for the CPU that created the cache (JDK-8388703).
     # - ArchiveRelocationMode=0 maps the AOT cache at its preferred address, so that its pages stay clean and shared.
     # - UseBASE64Intrinsics is off, because C2's decoder overflows the heap before Java 25.0.5.1 (CVE-2026-114938).
     # - referencesPerCacheLine keeps Jetty from starting JMX, and the FALLBACK locale provider keeps Jackson from
@@ -135,7 +136,8 @@ exec_java() {
     [ $$ != 1 ] || run=run_as_child
     # shellcheck disable=SC2086 # The JVM options are lists.
     $run "$java" -Xms16m -XX:-UseBASE64Intrinsics \
-        -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTReplayTraining -XX:ArchiveRelocationMode=0 $jvm_flags \
+        -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTReplayTraining -XX:-AOTAdapterCaching \
+        -XX:ArchiveRelocationMode=0 $jvm_flags \
         ${cache:+"-XX:AOTCache=$cache"} -Xlog:aot=off -Xlog:cds=off \
         --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
         -Dorg.eclipse.jetty.util.referencesPerCacheLine=16 -Djava.locale.providers=FALLBACK \

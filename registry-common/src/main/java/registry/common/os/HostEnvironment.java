@@ -40,9 +40,9 @@ public final class HostEnvironment {
                 String rest = "\0".repeat(java.length() - command.length());
                 memory.write((command + rest).getBytes(ISO_8859_1));
             }
-        } catch (IOException e) {
-            // Changing the name is best effort. The files in /proc exist only on Linux and may not
-            // be writable.
+        } catch (IOException | RuntimeException e) {
+            // Changing the name is best effort. The files in /proc may not be writable, and an
+            // emulator provides only some of their fields.
         }
     }
 
