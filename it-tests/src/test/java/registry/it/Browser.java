@@ -334,6 +334,16 @@ public final class Browser implements AutoCloseable {
         call("Emulation.clearDeviceMetricsOverride", Map.of());
     }
 
+    /**
+     * Returns the result of a JavaScript expression in a window that is {@code width} pixels wide.
+     */
+    public JsonNode valueAtWidth(int width, String expression) {
+        setWidth(width);
+        JsonNode result = value(expression);
+        call("Emulation.clearDeviceMetricsOverride", Map.of());
+        return result;
+    }
+
     private void setWidth(int width) {
         call(
                 "Emulation.setDeviceMetricsOverride",

@@ -96,6 +96,18 @@ final class UiProblemsIT {
     }
 
     @Test
+    void showsProblemsBeforeTotalsOnlyOnPhone() {
+        var problems = List.of(problem(Kind.NODE_CHECK, true));
+        replaceSummary(summary(true, problems));
+        assertCards("#/", problems);
+
+        String top = "document.querySelector('%s').getBoundingClientRect().top";
+        String isProblemFirst = top.formatted(".problem") + " < " + top.formatted(".totals");
+        assertThat(browser.valueAtWidth(390, isProblemFirst).asBoolean()).isTrue();
+        assertThat(browser.valueAtWidth(1360, isProblemFirst).asBoolean()).isFalse();
+    }
+
+    @Test
     void confinesRenderingErrorToItsComponentAndRecovers() {
         var problems = List.of(problem(Kind.NODE_CHECK, true), problem(Kind.AGENT_WARNING, true));
         replaceSummary(summary(true, problems));

@@ -45,9 +45,11 @@ function Overview({search}) {
             current=${!summary.Leader} docs="concepts/health.md#health-summary"/>
         ${summary.Complete === false && html`<${FilteredNotice} items="problems"/>`}
         ${otherDatacenters().map(name => html`<${DatacenterError} key=${name} name=${name}/>`)}
-        ${summary.Totals && html`<${Totals} summary=${summary}/>`}
-        ${isEmpty && html`<${GettingStarted}/>`}
-        <${Problems} problems=${summary.Problems} search=${search}/>
+        <div class="overview">
+            ${summary.Totals && html`<${Totals} summary=${summary}/>`}
+            ${isEmpty && html`<${GettingStarted}/>`}
+            <${Problems} problems=${summary.Problems} search=${search}/>
+        </div>
         <${RecentChanges} result=${query(HISTORY)} search=${search}/>`;
 }
 
