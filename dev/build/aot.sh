@@ -37,8 +37,8 @@ last_log_line() {
 
 command -v curl >/dev/null || skip "curl is not installed"
 
-# Each agent needs five ports below the ephemeral range: HTTP, DNS, RPC, LAN gossip and WAN gossip. curl exits with 7 if
-# nothing listens on a port.
+# Each agent needs six ports below the ephemeral range: HTTP, DNS, RPC, LAN gossip, WAN gossip and HTTPS. curl exits
+# with 7 if nothing listens on a port.
 http=$((20000 + ($$ * 7) % 9000 / 10 * 10))
 is_free() {
     curl -s -m 1 -o "$work/response" "http://127.0.0.1:$1"
@@ -59,14 +59,33 @@ agent() {
     shift 3
     REGISTRY_JAVA_OPTS=$options "$home/bin/registry" agent -node "$name" -data-dir "$work/$name" -bind 127.0.0.1 -client 127.0.0.1 \
         -http-port "$port" -dns-port $((port + 1)) -server-port $((port + 2)) -serf-lan-port $((port + 3)) \
-        -serf-wan-port $((port + 4)) -config-file "$work/site.hcl" -retry-join "127.0.0.1:$((http + 3))" -retry-join "127.0.0.1:$((http + 13))" "$@" \
+        -serf-wan-port $((port + 4)) -https-port $((port + 5)) \
+        -config-file "$work/site.hcl" -retry-join "127.0.0.1:$((http + 3))" -retry-join "127.0.0.1:$((http + 13))" "$@" \
         >"$work/$name.log" 2>&1 &
 }
 
 remove_caches
-# Train with the settings that most installations use.
+# Train with the settings of a production cluster. The keys and the token exist only in the work directory.
+(
+    cd "$work" && "$home/bin/registry" tls ca create && "$home/bin/registry" tls cert create -server
+) >"$work/tls.log" 2>&1 || skip "failed to create certificates: $(last_log_line tls)"
+token=$(cat /proc/sys/kernel/random/uuid)
 cat >"$work/site.hcl" <<EOF
-encrypt = "$(head -c 32 /dev/zero | base64)"
+encrypt                = "$(head -c 32 /dev/urandom | base64)"
+ca_file                = "$work/consul-agent-ca.pem"
+cert_file              = "$work/dc1-server-consul-0.pem"
+key_file               = "$work/dc1-server-consul-0-key.pem"
+verify_incoming_rpc    = true
+verify_outgoing        = true
+verify_server_hostname = true
+acl {
+  enabled        = true
+  default_policy = "deny"
+  tokens {
+    initial_management = "$token"
+    default            = "$token"
+  }
+}
 service {
   name = "site"
   port = $http
@@ -122,6 +141,7 @@ has_leader() {
 }
 await "no leader was elected" has_leader "$server" "$http" agent
 await "no leader was elected" has_leader "$client" $((http + 30)) client
+await "the token was not accepted" curl -sf -m 5 -o "$work/response" "http://127.0.0.1:$http/v1/acl/token/self"
 
 # Sends a request and ignores the response.
 call() {
@@ -146,6 +166,9 @@ use() {
         call "$api/$path"
     done
     call "http://127.0.0.1:$1/ui/"
+    for protocol in --http1.1 --http2; do
+        call "$protocol" --insecure "https://127.0.0.1:$(($1 + 5))/v1/kv/aot/key"
+    done
     # Query the address of web.service.consul over TCP.
     printf '\0\044\0\1\1\0\0\1\0\0\0\0\0\0\3web\7service\6consul\0\0\1\0\1' | call "telnet://127.0.0.1:$(($1 + 1))"
 }
