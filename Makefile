@@ -190,6 +190,7 @@ release: ## build all release artifacts in target/release
 packages-test: ## install the packages on test hosts by following the guides; requires root
 	@[ -d target/packages ] || $(MAKE) packages
 	@dev/test/packages-test.sh
+	@dev/test/platforms-test.sh
 
 images: $(RUNTIME_STAMP) ## build the container images registry-agent and registry-haproxy
 	@for target in agent haproxy; do \
