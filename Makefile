@@ -138,6 +138,8 @@ fuzz: build ## fuzz the decoders with Jazzer; part of soak
 bench: build ## benchmark registry beside Consul
 	@dev/bench/bench.py
 	@echo
+	@dev/bench/bench-quiet.py
+	@echo
 	@dev/bench/bench-load.py
 	@echo
 	@dev/bench/bench-ui.py

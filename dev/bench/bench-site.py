@@ -35,7 +35,7 @@ import threading
 import time
 
 sys.dont_write_bytecode = True
-from bench_cluster import (DNS_PORT, EXIT_WITH_PARENT, HOME, HTTP_PORT, TIMEOUT_SECONDS, TOKEN, BenchmarkError, Client,
+from bench_cluster import (EXIT_WITH_PARENT, HOME, HTTP_PORT, TIMEOUT_SECONDS, TOKEN, BenchmarkError, Client,
                            Cluster, RequestError, find_programs, wait_for)
 
 
@@ -124,21 +124,6 @@ def verify_value(client, key, length):
     require(base64.b64encode(value_of(key, length)) in client.call('GET', f'/v1/kv/{key}'), f'{key} has the wrong value')
 
 
-def resolve_bystander(client):
-    """Sends a DNS query to the client's agent, and reports a failure through the client."""
-    client.request = 'DNS bystander.service.consul'
-    with socket.socket(type=socket.SOCK_DGRAM) as udp:
-        udp.settimeout(30)
-        try:
-            udp.connect((client.connection.host, DNS_PORT))
-            udp.send(struct.pack('!6H', 1, 0, 1, 0, 0, 0) + b'\x09bystander\x07service\x06consul\0\0\1\0\1')
-            _, flags, _, answers = struct.unpack_from('!4H', udp.recv(4096))
-        except OSError as error:
-            client.fail(repr(error))
-    if not answers:
-        client.fail(f'no DNS answer, rcode {flags & 15}')
-
-
 def run_bystander(pipe, address, ca_file, token, session):
     """Sends the bystander's requests until the pipe is readable, then reports the failures and the slowest request.
 
@@ -149,7 +134,7 @@ def run_bystander(pipe, address, ca_file, token, session):
         'lock read': lambda client: client.get(f'/v1/kv/locks/{session}?consistent'),
         'TTL update': lambda client: client.put('/v1/agent/check/pass/service:bystander'),
         'KV write': lambda client: client.put('/v1/kv/bystander', os.urandom(100)),
-        'DNS query': resolve_bystander,
+        'DNS query': lambda client: client.resolve('bystander'),
     }
     failures, latencies = [], []
     connected = threading.Barrier(len(actions), lambda: pipe.send('ready'))

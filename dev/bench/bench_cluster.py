@@ -9,6 +9,7 @@ import re
 import shutil
 import socket
 import ssl
+import struct
 import subprocess
 import sys
 import tempfile
@@ -139,6 +140,21 @@ class Client:
     def put(self, path, body=None):
         return json.loads(self.call('PUT', path, body) or 'null')
 
+    def resolve(self, service):
+        """Sends a DNS query for a service to the same agent, and fails unless it has an answer."""
+        self.request = f'DNS {service}.service.consul'
+        name = bytes([len(service)]) + service.encode() + b'\x07service\x06consul\0'
+        with socket.socket(type=socket.SOCK_DGRAM) as udp:
+            udp.settimeout(30)
+            try:
+                udp.connect((self.connection.host, DNS_PORT))
+                udp.send(struct.pack('!6H', 1, 0, 1, 0, 0, 0) + name + b'\0\1\0\1')
+                _, flags, _, answers = struct.unpack_from('!4H', udp.recv(4096))
+            except OSError as error:
+                self.fail(repr(error))
+        if not answers:
+            self.fail(f'no DNS answer, rcode {flags & 15}')
+
 
 class Agent:
     """An agent process, which inherits the environment. Its CPU time and peak RSS include the runs before a restart."""
@@ -185,12 +201,16 @@ class Agent:
     def cpu_seconds(self):
         return self.earlier_cpu_seconds + (cpu_seconds(self.process) if self.is_running() else 0)
 
-    def peak_rss_mb(self):
+    def memory_mb(self, field):
+        """Returns a field of the process's status file, such as VmRSS, or 0 if the process has exited."""
         if not self.is_running():
-            return self.earlier_peak_rss_mb
+            return 0
         with open(f'/proc/{self.process.pid}/status') as file:
-            match = re.search(r'VmHWM:\s+(\d+)', file.read())
-        return max(self.earlier_peak_rss_mb, int(match[1]) * 1024 / 1e6 if match else 0)
+            match = re.search(rf'{field}:\s+(\d+)', file.read())
+        return int(match[1]) * 1024 / 1e6 if match else 0
+
+    def peak_rss_mb(self):
+        return max(self.earlier_peak_rss_mb, self.memory_mb('VmHWM'))
 
 
 class Cluster:
