@@ -153,7 +153,7 @@ jobs:
       # Lets cosign obtain a short-lived Sigstore certificate for this workflow and tag.
       id-token: write
     outputs:
-      latest: ${{ steps.release.outputs.latest }}
+      site: ${{ steps.release.outputs.site }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -168,13 +168,13 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          latest=$(dev/release/publish.sh is-latest)
-          echo "latest=$latest" >>"$GITHUB_OUTPUT"
+          site=$(dev/release/publish.sh replaces-site)
+          echo "site=$site" >>"$GITHUB_OUTPUT"
           dev/release/publish.sh release
 
   publish-site:
     needs: publish
-    if: needs.publish.outputs.latest == 'true'
+    if: needs.publish.outputs.site == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:

@@ -7,8 +7,8 @@
 name: registry
 
 x-agent: &agent
-  # server1 builds this image for all agents.
-  image: registry-agent
+  # All agents share this image, which server1 can build from the source tree.
+  image: ${AGENT_IMAGE:-registry-agent}
   pull_policy: never
   mem_limit: 512m
   healthcheck:
@@ -70,7 +70,7 @@ services:
     hostname: lb
     ports: ["127.0.0.1:8080:8080"]
   haproxy:
-    image: registry-haproxy
+    image: ${HAPROXY_IMAGE:-registry-haproxy}
     pull_policy: never
     build:
       context: ../..

@@ -8,7 +8,7 @@
 #   dev/release/publish.sh collect        gathers the files of all builds in target/publish/files, and writes the release notes
 #   dev/release/publish.sh build-images   builds the images for this architecture
 #   dev/release/publish.sh push-images    pushes them
-#   dev/release/publish.sh is-latest      prints true if this is the newest final version, and otherwise false
+#   dev/release/publish.sh replaces-site  prints true if this version provides the documentation site, and otherwise false
 #   dev/release/publish.sh release        signs the images and the files, and creates the GitHub release
 #   dev/release/publish.sh central        signs the test kit and uploads it to Maven Central
 #
@@ -53,7 +53,7 @@ changes() {
 # Fills in the placeholders of the documentation until the script exits.
 fill_placeholders() {
     git diff --quiet HEAD || fail "the work tree has uncommitted changes: commit or discard them"
-    trap 'git checkout --quiet -- README.md docs' EXIT
+    trap 'git checkout --quiet -- README.md deploy docs' EXIT
     dev/release/fill-placeholders.sh "$repository" "$version" "$group"
 }
 
@@ -135,15 +135,26 @@ step_push_images() {
     done
 }
 
-# Compares with the published releases instead of the tags, because the release of a tag can fail.
-step_is_latest() {
+# Lists the published releases instead of the tags, because the release of a tag can fail.
+final_releases() {
+    gh release list --repo "$repository" --exclude-drafts --exclude-pre-releases --limit 1000 --json tagName --jq '.[].tagName'
+}
+
+is_latest() {
     local published other latest=true
     is_final || latest=false
-    published=$(gh release list --repo "$repository" --exclude-drafts --exclude-pre-releases --limit 1000 --json tagName --jq '.[].tagName')
+    published=$(final_releases)
     for other in $published; do
         at_least "$tag" "$other" || latest=false
     done
     echo "$latest"
+}
+
+# Before the first final version, a release candidate provides the site, so that the links in its web UI work.
+step_replaces_site() {
+    local published
+    published=$(final_releases)
+    if [[ -z $published ]]; then echo true; else is_latest; fi
 }
 
 # Everything before the last command can be repeated, so a failed job can run again.
@@ -151,7 +162,7 @@ step_release() {
     local name image digest latest prerelease=false
     local signer=(--certificate-identity "$url/.github/workflows/release.yml@refs/tags/$tag"
         --certificate-oidc-issuer https://token.actions.githubusercontent.com)
-    latest=$(step_is_latest)
+    latest=$(is_latest)
     is_final || prerelease=true
 
     cosign sign-blob --yes --bundle "$out/files/SHA256SUMS.sigstore.json" "$out/files/SHA256SUMS"

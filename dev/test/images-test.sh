@@ -13,6 +13,7 @@ read -ra docker <<<"${DOCKER:-docker}"
 read -ra compose <<<"${COMPOSE:-${docker[*]} compose}"
 name=registry-images-test
 compose+=(--project-name "$name" --file deploy/compose/compose.yaml)
+export AGENT_IMAGE=registry-agent HAPROXY_IMAGE=registry-haproxy
 work=$(mktemp -d)
 server=(agent -server -bootstrap-expect=1 -bind=127.0.0.1)
 
