@@ -96,6 +96,8 @@ final class NotificationsIT {
                     "/v1/agent/service/register",
                     "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\", \"Status\": \"passing\"}}");
             await().until(() -> second.cli("why", "web", "-token=" + ROOT).exit() == 0);
+            assertHealthIsUnknownWithoutToken(second, "status");
+            assertHealthIsUnknownWithoutToken(second, "why", "web");
             String token = createToken(second);
             for (String receiver : List.of("hooks.slack.com", "ntfy.sh")) {
                 Files.writeString(
@@ -242,5 +244,12 @@ final class NotificationsIT {
                     .anyMatch(each -> each.contains(text))
                     .noneMatch(each -> each.startsWith("{"));
         });
+    }
+
+    private static void assertHealthIsUnknownWithoutToken(AgentProcess agent, String... command) {
+        Launcher.Result result = agent.cli(command);
+        assertThat(result.exit()).isEqualTo(3);
+        assertThat(result.out()).contains("is unknown");
+        assertThat(result.err()).contains("No token was sent");
     }
 }

@@ -125,21 +125,37 @@ final class PublishScriptTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"v1.0.0-rc.1, '', true", "v1.1.0-rc.1, v1.0.0, false", "v1.1.0, v1.0.0, true", "v1.0.1, v1.1.0, false"})
-    void publishesSiteForNewestFinalVersionOrEarlierCandidate(String tag, String published, String expected) throws IOException {
+    @CsvSource({
+        "v1.0.0-rc.1, '', true",
+        "v1.1.0-rc.1, v1.0.0, false",
+        "v1.1.0, v1.0.0, true",
+        "v1.0.1, v1.1.0, false"
+    })
+    void publishesSiteForNewestFinalVersionOrEarlierCandidate(
+            String tag, String published, String expected) throws IOException {
         writeStub("gh", "echo " + published);
 
-        assertThat(sh(tag, "dev/release/publish.sh replaces-site").all().strip()).isEqualTo(expected);
+        assertThat(sh(tag, "dev/release/publish.sh replaces-site").all().strip())
+                .isEqualTo(expected);
     }
 
     @Test
     void fillsInEveryPlaceholderOfDocumentation() throws IOException {
         String earlier = "dev/release/fill-placeholders.sh Other/Fork 1.1.0-rc.1 org.other";
         String fill = "dev/release/fill-placeholders.sh Acme/Tools 1.2.0 org.acme";
-        Result result = sh("", "cp -R \"$SOURCE\"/{README.md,CHANGELOG.md,deploy,docs} .; " + earlier + "; " + fill);
+        Result result =
+                sh(
+                        "",
+                        "cp -R \"$SOURCE\"/{README.md,CHANGELOG.md,deploy,docs} .; "
+                                + earlier
+                                + "; "
+                                + fill);
 
         assertThat(result.exit()).as(result.all()).isZero();
-        assertThat(sh("", "grep -rE 'Other/Fork|ghcr.io/other|1.1.0-rc' README.md deploy docs").all()).isEmpty();
+        assertThat(
+                        sh("", "grep -rE 'Other/Fork|ghcr.io/other|1.1.0-rc' README.md deploy docs")
+                                .all())
+                .isEmpty();
         assertThat(Files.readAllLines(directory.resolve("README.md")))
                 .filteredOn(line -> line.matches("(docker|make) run .*"))
                 .first()
@@ -147,7 +163,8 @@ final class PublishScriptTest {
                 .endsWith(" ghcr.io/acme/registry-agent:1.2.0");
         assertThat(directory.resolve("deploy/compose/compose.yaml"))
                 .content()
-                .contains("ghcr.io/acme/registry-agent:1.2.0", "ghcr.io/acme/registry-haproxy:1.2.0")
+                .contains(
+                        "ghcr.io/acme/registry-agent:1.2.0", "ghcr.io/acme/registry-haproxy:1.2.0")
                 .doesNotContain("pull_policy");
         assertThat(directory.resolve("docs/guides/containers.md"))
                 .content()

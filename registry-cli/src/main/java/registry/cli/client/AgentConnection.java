@@ -47,6 +47,7 @@ import registry.common.tls.TlsFiles;
  * the message starts with the method's {@code errorPrefix} argument.
  */
 public final class AgentConnection implements AutoCloseable {
+    private static final String FILTERED_WARNING = "Results may be filtered by ACLs";
     private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
 
     private static final Duration SUMMARY_TIMEOUT = Duration.ofSeconds(5);
@@ -307,7 +308,19 @@ public final class AgentConnection implements AutoCloseable {
     /** Prints a warning if ACL filtering may be the reason for an empty result. */
     public void warnIfFiltered() {
         if (!summary().map(HealthSummary::complete).orElse(true)) {
-            terminal.printError("Results may be filtered by ACLs" + missingTokenHint());
+            terminal.printError(FILTERED_WARNING + missingTokenHint());
+        }
+    }
+
+    /** Returns whether ACLs hid a part of a summary that was requested without a token. */
+    public boolean needsToken(HealthSummary summary) {
+        return isAnonymous && !summary.complete();
+    }
+
+    /** Prints a hint if {@link #needsToken} is true. */
+    public void warnIfNeedsToken(HealthSummary summary) {
+        if (needsToken(summary)) {
+            terminal.printError(FILTERED_WARNING + missingTokenHint());
         }
     }
 

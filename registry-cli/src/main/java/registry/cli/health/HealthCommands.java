@@ -67,6 +67,7 @@ public final class HealthCommands {
                     .lines(summary)
                     .forEach(line -> line.print(terminal));
         }
+        agent.warnIfNeedsToken(summary);
         exitWith(summary.state());
     }
 
@@ -142,21 +143,28 @@ public final class HealthCommands {
                 node != null && (isNode || isFound)
                         ? node
                         : diagnoseService(name, summary, formatter, agent);
+        boolean isHidden =
+                agent.needsToken(summary) && !diagnosis.state().isWorseThan(State.UNKNOWN);
+        State state = isHidden ? State.UNKNOWN : diagnosis.state();
         if (isJson) {
             terminal.printJson(
                     diagnosis
                             .toJson()
-                            .put("State", diagnosis.state().jsonValue())
+                            .put("State", state.jsonValue())
                             .put("Leader", hasLeader)
                             .put("Complete", summary.complete()));
+        } else if (isHidden) {
+            new Line(state, "The health of " + name + " is unknown", ": no problem is visible")
+                    .print(terminal);
         } else {
             diagnosis.lines().forEach(line -> line.print(terminal));
         }
+        agent.warnIfNeedsToken(summary);
         String similar = isFound ? "" : similarName(name, isNode, summary, agent);
         if (!similar.isEmpty()) {
             terminal.printError("Did you mean \"%s\"?".formatted(similar));
         }
-        return hasLeader ? diagnosis.state() : State.DOWN;
+        return hasLeader ? state : State.DOWN;
     }
 
     private static String similarName(

@@ -58,7 +58,7 @@ final class HealthMessages {
             int serviceCount) {
         if (problems.isEmpty()) {
             if (!complete) {
-                return "No problems found in the resources that your token can read";
+                return "Cluster health is unknown, because ACLs hide some of the data";
             }
             return serviceCount == 0 ? "No services are registered" : "Cluster is healthy";
         }
