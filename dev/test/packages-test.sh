@@ -29,7 +29,7 @@ make_base() {
     cp -L /etc/resolv.conf "$base.new/etc/resolv.conf"
     DEBIAN_FRONTEND=noninteractive chroot "$base.new" sh -ec '
         apt-get -qq update
-        apt-get -qq install --download-only certbot haproxy python3 rsyslog >/dev/null
+        apt-get -qq install --download-only bind9-dnsutils certbot haproxy python3 rsyslog >/dev/null
         cd /var/cache
         for name in pebble prometheus; do
             apt-get -qq download $name
@@ -311,6 +311,16 @@ part_cluster() {
     done
     on_host s1 "$(grep -m 1 '^registry setup' "$cluster_page")" >"$work/last"
     grep -q 'is unchanged' "$work/last" && grep -qxF "    $key" "$work/last" || die "repeated setup: $(cat "$work/last")"
+
+    within 30 web1 'dig @127.0.0.1 -p 8600 +short web.service.consul | grep -x 10.0.0.5'
+    on_host web1 'test "$(curl -q -sSf localhost:8500/v1/catalog/services)" = {}' || die "the DNS token gave permissions to anonymous requests"
+
+    say 'web1: a reload fails on a broken file, and status reports it'
+    on_host web1 'echo "service { nmae = 1 }" >/etc/consul.d/typo.hcl
+        if systemctl reload registry; then exit 1; fi; systemctl is-active registry' >"$work/last" 2>&1 || die "$(cat "$work/last")"
+    within 30 s1 '{ registry status || :; } | grep "reload failed"'
+    on_host web1 'rm /etc/consul.d/typo.hcl; systemctl reload registry'
+    within 30 s1 'registry status'
 
     say 'web1: a stopped agent does not leave, and keeps its lock'
     on_host web1 'id=$(curl -sf -X PUT -d "{\"NodeChecks\": []}" localhost:8500/v1/session/create | jq -r .ID)
