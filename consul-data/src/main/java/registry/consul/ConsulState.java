@@ -135,7 +135,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         }
         int version = SnapshotArchive.VERSION;
         return new Imported(
-                new ArchiveInfo(meta.id(), state.index(), meta.term(), version, datacenter, ""),
+                new ArchiveInfo(meta.id(), state.index(), meta.term(), version, datacenter, "", ""),
                 new State(
                         state.base(),
                         state.index(),

@@ -267,6 +267,14 @@ public final class Agent implements AgentControl, AutoCloseable {
         cluster.membership.announce();
         local.startSync();
         TestCommandReader.startInTestCluster(cluster);
+        if (cluster.server != null) {
+            // "Recover from lost quorum" in docs/guides/outage-recovery.md relies on this message.
+            var raft = cluster.server.consensus().stats();
+            log.info(
+                    "opened Raft log: last_log_term={} last_log_index={}",
+                    raft.getOrDefault("last_log_term", "0"),
+                    raft.getOrDefault("last_log_index", "0"));
+        }
         log.info(
                 "agent started: node={} data_dir={}",
                 config.node().name(),
@@ -336,6 +344,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                                 snapshotAgent,
                                 storage.directory.path().resolve("snapshot-staging")),
                         out -> server.writeSnapshot(out, leaderTimeout),
+                        server.consensus()::clusterId,
                         snapshotAgent.interval(),
                         new SnapshotOwnerElection(
                                 cluster.membership, server.consensus(), config.node().name()),

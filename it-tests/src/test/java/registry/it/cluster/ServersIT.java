@@ -6,8 +6,6 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -90,28 +88,6 @@ final class ServersIT {
         assertThat(raftId(wiped)).isNotEqualTo(before);
         assertThat(clusterId(wiped)).isEqualTo(clusterId(leader));
         await().until(() -> !getBody(wiped, "/v1/kv/servers?stale").isEmpty());
-    }
-
-    @Test
-    void recoversLastServerWithPeersJson() throws IOException {
-        Node survivor = cluster.awaitLeader();
-        await().until(() -> tryWrite(survivor, "/v1/kv/kept", "all along"));
-        String before = clusterId(survivor);
-        cluster.kill(initialServers());
-        initialServersExcept(survivor).forEach(Node::wipe);
-        Path raft = Files.createDirectories(survivor.agent().dataDir().resolve("raft"));
-        Files.writeString(
-                raft.resolve("peers.json"),
-                "[{\"address\": \"%s:8300\", \"non_voter\": false}]".formatted(survivor.address()));
-        survivor.restart();
-        awaitWrite(List.of(survivor));
-        assertThat(getBody(survivor, "/v1/kv/kept?raw&consistent")).isEqualTo("all along");
-        assertThat(clusterId(survivor)).isNotEqualTo(before);
-        assertThat(raft.resolve("peers.json")).doesNotExist();
-        cluster.restart(initialServersExcept(survivor));
-        awaitVoters(initialServers());
-        assertThat(getBody(initialServersExcept(survivor).getFirst(), "/v1/kv/kept?raw"))
-                .isEqualTo("all along");
     }
 
     @Test

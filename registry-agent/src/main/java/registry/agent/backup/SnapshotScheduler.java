@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,9 +18,9 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * A background task that saves a snapshot whenever the newest one is at least one interval old.
- * Only the process that is elected as the snapshot owner saves snapshots. A failed snapshot is
- * retried after a minute, or after the interval if that is shorter.
+ * A background task that saves a snapshot whenever the cluster's newest one is at least one
+ * interval old. Only the process that is elected as the snapshot owner saves snapshots. A failed
+ * snapshot is retried after a minute, or after the interval if that is shorter.
  */
 public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SnapshotScheduler.class);
@@ -31,12 +32,16 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
 
     private final SnapshotStore store;
     private final SnapshotStore.Source source;
+    private final Supplier<String> clusterId;
     private final Duration interval;
     private final Duration retryDelay;
     private final BooleanSupplier isOwner;
     private final BiConsumer<String, String> metadata;
     private final Clock clock;
     private final Loop loop;
+
+    /** The ID of the cluster to which {@link #lastSuccess} applies. */
+    private @Nullable String scheduledCluster;
 
     private volatile @Nullable Instant lastSuccess;
     private volatile @Nullable Instant lastFailure;
@@ -45,6 +50,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     /**
      * Creates a scheduler without starting it.
      *
+     * @param clusterId returns the ID of this server's cluster, or an empty string while it has
+     *     none. No snapshot is due until then.
      * @param isOwner returns whether this process is currently responsible for saving the
      *     snapshots. Normally, it returns true in only one process at a time.
      * @param metadata sets a key of the gossip metadata, from which the health summary learns the
@@ -53,12 +60,14 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     public SnapshotScheduler(
             SnapshotStore store,
             SnapshotStore.Source source,
+            Supplier<String> clusterId,
             Duration interval,
             BooleanSupplier isOwner,
             BiConsumer<String, String> metadata,
             Clock clock) {
         this.store = store;
         this.source = source;
+        this.clusterId = clusterId;
         this.interval = interval;
         this.retryDelay = retryDelay(interval);
         this.isOwner = isOwner;
@@ -135,6 +144,15 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     private boolean checkDue(Instant now) throws IOException {
+        String cluster = clusterId.get();
+        if (cluster.isEmpty()) {
+            return false;
+        }
+        if (!cluster.equals(scheduledCluster)) {
+            // The snapshots of a provisional cluster are no backups of the one that it yields to.
+            scheduledCluster = cluster;
+            lastSuccess = null;
+        }
         Instant failure = lastFailure;
         if (failure != null) {
             return hasPassed(retryDelay, failure, now);
@@ -143,7 +161,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
         if (last != null && !hasPassed(interval, last, now)) {
             return false;
         }
-        Instant newest = store.newest().orElse(null);
+        Instant newest = store.newest(cluster).orElse(null);
         if (newest != null && (last == null || newest.isAfter(last))) {
             // The directory has a newer snapshot than this scheduler knows of. That snapshot was
             // saved before this process started, or by another process that shares the directory.

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import registry.agent.check.CheckResult;
@@ -28,12 +29,17 @@ import registry.agent.config.SnapshotAgentConfig;
 import registry.api.HealthCheck;
 import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
+import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 
 /**
  * A directory of snapshots. Each snapshot is written to a temporary file, verified, and then
- * renamed atomically to {@code consul-NANOSECONDS.snap}, which is Consul's naming scheme. Old
- * snapshots are deleted only after a new one is complete.
+ * renamed atomically to {@code consul-NANOSECONDS-CLUSTER_ID.snap}. Old snapshots are deleted only
+ * after a new one is complete.
+ *
+ * <p>A cluster ignores the files of all other clusters, so that a server that has lost its data
+ * cannot delete the backups of that data. This includes the cluster that it replaced in a recovery
+ * with {@code peers.json}, whose snapshots may contain writes that the recovery lost.
  *
  * @param directory the directory to use if the configuration does not specify a path. Without a
  *     configured path, each snapshot is deleted after the configured command has run.
@@ -42,7 +48,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /**
      * The pattern of snapshot file names. It matches only snapshot IDs that fit in a {@code long}.
      */
-    private static final Pattern NAME = Pattern.compile("consul-([0-8]?\\d{1,18})\\.snap");
+    private static final Pattern NAME = Pattern.compile("consul-([0-8]?\\d{1,18})-(.+)\\.snap");
 
     private static final String PARTIAL_SUFFIX = ".partial";
 
@@ -65,7 +71,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
      * A completed snapshot.
      *
      * @param id the creation time in nanoseconds since the epoch. If necessary, the value is
-     *     increased so that it exceeds the ID of every earlier snapshot in the directory.
+     *     increased so that it exceeds the ID of the cluster's earlier snapshots in the directory.
      * @param index the Raft index of the state in the snapshot
      */
     public record Saved(long id, long index, long bytes) {}
@@ -77,25 +83,32 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    private record SnapshotFile(Path file, long id) {}
+    private record SnapshotFile(Path file, long id, String clusterId) {}
 
     public SnapshotStore {
         directory = Objects.requireNonNullElse(config.path(), directory);
     }
 
+    /** Returns the time at which a cluster's newest snapshot was saved, if it has one. */
+    public Optional<Instant> newest(String clusterId) throws IOException {
+        return listSnapshots(clusterId).stream()
+                .findFirst()
+                .map(each -> Instant.ofEpochSecond(0, each.id));
+    }
+
     /**
-     * Returns the time at which the newest snapshot was saved, or an empty result if there are no
-     * snapshots.
+     * Returns a cluster's newest snapshot, or that of any cluster if {@code clusterId} is empty.
      */
-    public Optional<Instant> newest() throws IOException {
-        return listSnapshots().stream().findFirst().map(each -> Instant.ofEpochSecond(0, each.id));
+    public Optional<Path> newestFile(String clusterId) throws IOException {
+        List<SnapshotFile> files = clusterId.isEmpty() ? listSnapshots() : listSnapshots(clusterId);
+        return files.stream().findFirst().map(SnapshotFile::file);
     }
 
-    public Optional<Path> newestFile() throws IOException {
-        return listSnapshots().stream().findFirst().map(SnapshotFile::file);
+    private List<SnapshotFile> listSnapshots(String clusterId) throws IOException {
+        return listSnapshots().stream().filter(each -> each.clusterId.equals(clusterId)).toList();
     }
 
-    /** Lists the snapshots, newest first. */
+    /** Lists the snapshots of all clusters, newest first. */
     private List<SnapshotFile> listSnapshots() throws IOException {
         List<SnapshotFile> all = new ArrayList<>();
         if (!Files.isDirectory(directory)) {
@@ -105,7 +118,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
             for (Path file : files) {
                 Matcher name = NAME.matcher(file.getFileName().toString());
                 if (name.matches()) {
-                    all.add(new SnapshotFile(file, Long.parseLong(name.group(1))));
+                    all.add(new SnapshotFile(file, Long.parseLong(name.group(1)), name.group(2)));
                 }
             }
         }
@@ -114,8 +127,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     /**
-     * Saves a snapshot, runs the configured command, and deletes the snapshots that exceed the
-     * retention count. Blocks until all steps have finished.
+     * Saves a snapshot, runs the configured command, and deletes the snapshots of the same cluster
+     * that exceed the retention count. Blocks until all steps have finished.
      *
      * @throws IOException if any step fails. No older snapshot is deleted unless saving and the
      *     command have succeeded.
@@ -123,16 +136,20 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     public Saved save(Source source, Instant now) throws IOException, InterruptedException {
         Files.createDirectories(directory);
         removeAbandoned(now);
-        Optional<Instant> newest = newest();
-        Instant created = newest.map(time -> time.plusNanos(1)).filter(now::isBefore).orElse(now);
-        long id = ChronoUnit.NANOS.between(Instant.EPOCH, created);
-        Path file = directory.resolve("consul-" + id + ".snap");
-        Path partial = directory.resolve(file.getFileName() + PARTIAL_SUFFIX);
-        boolean hasRecent = newest.filter(now.minus(config.interval())::isBefore).isPresent();
+        Path partial = directory.resolve("consul-" + UUID.randomUUID() + ".snap" + PARTIAL_SUFFIX);
+        ArchiveInfo info;
+        Optional<Instant> newest;
+        Path file;
         Saved saved;
         try {
             write(source, partial);
-            saved = new Saved(id, verifyAndReadIndex(partial), Files.size(partial));
+            info = verify(partial);
+            newest = newest(info.clusterId());
+            Instant created =
+                    newest.map(time -> time.plusNanos(1)).filter(now::isBefore).orElse(now);
+            long id = ChronoUnit.NANOS.between(Instant.EPOCH, created);
+            file = directory.resolve("consul-" + id + "-" + info.clusterId() + ".snap");
+            saved = new Saved(id, info.index(), Files.size(partial));
             Files.move(partial, file, StandardCopyOption.ATOMIC_MOVE);
         } finally {
             Files.deleteIfExists(partial);
@@ -143,7 +160,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         } catch (CommandException e) {
             // Keep one file per interval, or the retries would push older snapshots out of
             // retention.
-            if (hasRecent) {
+            if (newest.filter(now.minus(config.interval())::isBefore).isPresent()) {
                 Files.deleteIfExists(file);
             }
             throw e;
@@ -152,7 +169,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
                 Files.deleteIfExists(file);
             }
         }
-        prune();
+        prune(info.clusterId());
         return saved;
     }
 
@@ -188,9 +205,9 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    private static long verifyAndReadIndex(Path file) throws IOException {
+    private static ArchiveInfo verify(Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
-            return SnapshotArchive.inspect(in).info().index();
+            return SnapshotArchive.inspect(in).info();
         } catch (IOException e) {
             throw new IOException("snapshot verification failed: " + e.getMessage(), e);
         }
@@ -210,8 +227,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    private void prune() throws IOException {
-        for (SnapshotFile old : listSnapshots().stream().skip(config.retain()).toList()) {
+    private void prune(String clusterId) throws IOException {
+        for (SnapshotFile old : listSnapshots(clusterId).stream().skip(config.retain()).toList()) {
             Files.deleteIfExists(old.file);
         }
     }

@@ -105,7 +105,7 @@ public final class DatabaseRecovery {
         SnapshotFile.newest(dataDir).ifPresent(snapshots::add);
         if (config.snapshotAgent() != null) {
             new SnapshotStore(config.snapshotAgent(), dataDir)
-                    .newestFile()
+                    .newestFile(clusterId)
                     .ifPresent(snapshots::add);
         }
         return "To start with an empty database, run \"mv %s %s\" and start the agent. "
@@ -117,7 +117,7 @@ public final class DatabaseRecovery {
                                         ? moved.resolve(dataDir.relativize(file))
                                         : file)
                         .map(file ->
-                                "Then run \"registry snapshot restore %s\" to restore the newest snapshot"
+                                "Then run \"registry snapshot restore %s\" to restore the newest snapshot. All writes after that snapshot are lost"
                                         .formatted(file))
                         .orElse(
                                 "No snapshot was found; if you saved one elsewhere, load it with "

@@ -34,6 +34,8 @@ class SnapshotSchedulerTest {
     private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
     private static final Duration HOUR = Duration.ofHours(1);
 
+    private static final String CLUSTER = "c1";
+
     @TempDir private Path dir;
 
     private final VirtualClock clock = new VirtualClock();
@@ -47,7 +49,7 @@ class SnapshotSchedulerTest {
         clock.setNow(START);
         var out = new ByteArrayOutputStream();
         SnapshotArchive.write(
-                new ArchiveInfo("1-7-0", 7, 1, SnapshotArchive.VERSION, "dc1", "n1"),
+                new ArchiveInfo("1-7-0", 7, 1, SnapshotArchive.VERSION, "dc1", "n1", CLUSTER),
                 State.empty(),
                 Fsm.TABLES,
                 out);
@@ -69,6 +71,7 @@ class SnapshotSchedulerTest {
                     }
                     out.write(archive, archive.length / 2, archive.length - archive.length / 2);
                 },
+                () -> CLUSTER,
                 HOUR,
                 () -> isOwner,
                 metadata::put,
@@ -90,7 +93,7 @@ class SnapshotSchedulerTest {
     }
 
     private static String name(Instant time) {
-        return "consul-" + time.getEpochSecond() + "000000000.snap";
+        return "consul-" + time.getEpochSecond() + "000000000-" + CLUSTER + ".snap";
     }
 
     @Test
@@ -116,13 +119,15 @@ class SnapshotSchedulerTest {
     @Test
     void retainsConfiguredNumberOfSnapshots() throws Exception {
         Files.writeString(dir.resolve("consul-mine.snap"), "not ours");
-        Files.writeString(dir.resolve("consul-9999999999999999999.snap"), "not ours");
+        Files.writeString(dir.resolve("consul-9999999999999999999-c1.snap"), "not ours");
+        Files.writeString(dir.resolve("consul-1.snap"), "saved by Consul");
         save(scheduler(store(2, dir, "")), 4);
         assertThat(files())
                 .containsExactly(
+                        "consul-1.snap",
                         name(START.plus(HOUR.multipliedBy(2))),
                         name(START.plus(HOUR.multipliedBy(3))),
-                        "consul-9999999999999999999.snap",
+                        "consul-9999999999999999999-c1.snap",
                         "consul-mine.snap");
     }
 

@@ -182,7 +182,7 @@ public final class SnapshotCommands {
             state = new StateCodec(Fsm.TABLES).read(in, Features.SUPPORTED_LEVEL);
         }
         String id = raftSnapshot.getFileName().toString();
-        var info = new ArchiveInfo(id, state.index(), 0, SnapshotArchive.VERSION, "", "");
+        var info = new ArchiveInfo(id, state.index(), 0, SnapshotArchive.VERSION, "", "", "");
         SnapshotArchive.write(info, state, Fsm.TABLES, out);
     }
 
@@ -237,16 +237,18 @@ public final class SnapshotCommands {
                                 .put("MadeBy", "Consul");
             } else {
                 try (InputStream in = DurableFiles.open(file)) {
-                    SnapshotArchive.Contents contents = SnapshotArchive.inspect(in);
+                    SnapshotArchive.Contents contents =
+                            SnapshotArchive.verify(in, Fsm.TABLES, Features.SUPPORTED_LEVEL);
                     ArchiveInfo info = contents.info();
                     sizes = contents.tables();
                     header =
                             header(
-                                    info.id(),
-                                    Files.size(file),
-                                    info.index(),
-                                    info.term(),
-                                    info.version());
+                                            info.id(),
+                                            Files.size(file),
+                                            info.index(),
+                                            info.term(),
+                                            info.version())
+                                    .put("Cluster", info.clusterId());
                 }
             }
         } catch (IOException e) {

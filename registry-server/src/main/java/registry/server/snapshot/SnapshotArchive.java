@@ -81,12 +81,24 @@ public final class SnapshotArchive {
     }
 
     /**
-     * Verifies an archive and returns its summary, without keeping its rows in memory.
+     * Verifies an archive's checksum and returns its summary, without decoding its rows.
      *
      * @throws IOException if the archive is invalid
      */
     public static Contents inspect(InputStream archive) throws IOException {
         return open(archive, (info, in) -> new Contents(info, StateCodec.sizes(in)));
+    }
+
+    /**
+     * Verifies an archive like {@link #inspect}, and also decodes its rows, one at a time.
+     *
+     * @throws IOException if the archive is invalid, or requires a feature level above {@code
+     *     maxFeatureLevel}
+     */
+    public static Contents verify(
+            InputStream archive, List<TableDef<?>> tables, int maxFeatureLevel) throws IOException {
+        StateCodec codec = restorableCodec(tables);
+        return open(archive, (info, in) -> new Contents(info, codec.verify(in, maxFeatureLevel)));
     }
 
     /**

@@ -71,28 +71,34 @@ public record SnapshotEndpoint(
      */
     void writeLocal(StateStore store, OutputStream out, Duration timeout)
             throws IOException, InterruptedException {
-        awaitAcknowledgedWrites(timeout);
-        archive(store.current()).writeTo(out);
-    }
-
-    private void awaitAcknowledgedWrites(Duration timeout)
-            throws IOException, InterruptedException {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         while (true) {
+            String clusterId = consensus.clusterId();
+            Exception failure = null;
             try {
                 consensus.readIndex().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-                return;
-            } catch (ExecutionException | TimeoutException e) {
-                if (System.nanoTime() - deadlineNanos >= 0) {
-                    throw new IOException(
-                            "no leader has confirmed that this server's data is up to date", e);
+                State state = store.current();
+                // A server can join a cluster, or abandon a provisional one, while it waits.
+                if (!clusterId.isEmpty() && clusterId.equals(consensus.clusterId())) {
+                    archive(state, clusterId).writeTo(out);
+                    return;
                 }
-                Thread.sleep(READ_INDEX_RETRY_DELAY);
+            } catch (ExecutionException | TimeoutException e) {
+                failure = e;
             }
+            if (System.nanoTime() - deadlineNanos >= 0) {
+                throw new IOException(
+                        "no leader has confirmed that this server's data is up to date", failure);
+            }
+            Thread.sleep(READ_INDEX_RETRY_DELAY);
         }
     }
 
     private ApiResponse archive(State state) {
+        return archive(state, consensus.clusterId());
+    }
+
+    private ApiResponse archive(State state, String clusterId) {
         long term = Long.parseLong(consensus.stats().getOrDefault("term", "0"));
         var info =
                 new ArchiveInfo(
@@ -101,7 +107,8 @@ public record SnapshotEndpoint(
                         term,
                         SnapshotArchive.VERSION,
                         datacenter,
-                        node);
+                        node,
+                        clusterId);
         return ApiResponse.empty(200)
                 .withContentType("application/x-gzip")
                 .withContent(out -> SnapshotArchive.write(info, state, tables, out));

@@ -11,7 +11,7 @@ public final class FeatureLevelException extends IOException {
 
     FeatureLevelException(int requiredLevel, int acceptedLevel) {
         super(
-                "the snapshot requires feature level %d, but only level %d is available; upgrade the servers before loading this snapshot"
+                "the snapshot requires feature level %d, but only level %d is available; use a newer version of registry to load this snapshot"
                         .formatted(requiredLevel, acceptedLevel));
         this.requiredLevel = requiredLevel;
     }

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.apache.commons.io.function.IOBiFunction;
 import org.pcollections.HashTreePMap;
 import org.pcollections.TreePMap;
 import registry.api.HealthCheck;
@@ -105,21 +106,13 @@ public final class StateCodec {
      */
     public State read(InputStream stream, int maxFeatureLevel) throws IOException {
         var in = new DataInputStream(stream);
-        int featureLevel = readFeatureLevel(in);
-        if (featureLevel > maxFeatureLevel) {
-            throw new FeatureLevelException(featureLevel, maxFeatureLevel);
-        }
+        int featureLevel = readFeatureLevel(in, maxFeatureLevel);
         long base = in.readLong();
         long index = in.readLong();
         long time = in.readLong();
         var read = new HashMap<TableDef<?>, Table<?>>();
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
-            String name = in.readUTF();
-            TableDef<?> def =
-                    tables.stream()
-                            .filter(known -> known.name().equals(name))
-                            .findFirst()
-                            .orElseThrow(() -> new IOException("unknown table \"" + name + "\""));
+            TableDef<?> def = table(in.readUTF());
             read.put(def, readTable(def, in));
         }
         SortedMap<String, Long> indexes = new TreeMap<>();
@@ -133,6 +126,13 @@ public final class StateCodec {
                 featureLevel,
                 HashTreePMap.from(read),
                 TreePMap.fromSortedMap(indexes));
+    }
+
+    private TableDef<?> table(String name) throws IOException {
+        return tables.stream()
+                .filter(known -> known.name().equals(name))
+                .findFirst()
+                .orElseThrow(() -> new IOException("unknown table \"" + name + "\""));
     }
 
     private static <R> Table<R> readTable(TableDef<R> def, DataInputStream in) throws IOException {
@@ -178,24 +178,62 @@ public final class StateCodec {
     public static List<Size> sizes(InputStream stream) throws IOException {
         var in = new DataInputStream(stream);
         readFeatureLevel(in);
-        return skipTables(in);
+        return scanTables(in, (_, rows) -> skipRows(in, rows));
+    }
+
+    /**
+     * Decodes every row of an encoded state, and returns the size of each table. Holds only one row
+     * in memory at a time.
+     *
+     * @throws IOException if {@link #read(InputStream, int)} would reject the data
+     */
+    public List<Size> verify(InputStream stream, int maxFeatureLevel) throws IOException {
+        var in = new DataInputStream(stream);
+        readFeatureLevel(in, maxFeatureLevel);
+        return scanTables(in, (name, rows) -> verifyRows(table(name), in, rows));
+    }
+
+    private static <R> long verifyRows(TableDef<R> def, DataInputStream in, int rows)
+            throws IOException {
+        long bytes = 0;
+        for (int number = 1; number <= rows; number++) {
+            try {
+                byte[] encoded = readBytes(in);
+                bytes += encoded.length;
+                R row = Json.read(encoded, def.type());
+                // Building a table derives the row's primary and secondary keys.
+                var single = new TreeMap<String, R>(def.order());
+                single.put(def.key().apply(row), row);
+                Table.of(def, single);
+            } catch (RuntimeException e) {
+                throw new IOException(
+                        "table %s, row %d: %s".formatted(def.name(), number, e.getMessage()), e);
+            }
+        }
+        return bytes;
     }
 
     /** Returns the feature level of an encoded state. Reads the whole state, but keeps no rows. */
     public static int featureLevel(InputStream stream) throws IOException {
         var in = new DataInputStream(stream);
         int level = readFeatureLevel(in);
-        skipTables(in);
+        scanTables(in, (_, rows) -> skipRows(in, rows));
         return level;
     }
 
-    private static List<Size> skipTables(DataInputStream in) throws IOException {
+    /**
+     * Reads the rest of a state, after its feature level.
+     *
+     * @param rowReader takes a table's name and row count, reads its rows, and returns their size
+     */
+    private static List<Size> scanTables(
+            DataInputStream in, IOBiFunction<String, Integer, Long> rowReader) throws IOException {
         in.readNBytes(3 * Long.BYTES);
         var sizes = new ArrayList<Size>();
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             String name = in.readUTF();
             int rows = in.readInt();
-            sizes.add(new Size(name, rows, skipRows(in, rows)));
+            sizes.add(new Size(name, rows, rowReader.apply(name, rows)));
         }
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             readBytes(in);
@@ -210,6 +248,15 @@ public final class StateCodec {
             bytes += readBytes(in).length;
         }
         return bytes;
+    }
+
+    private static int readFeatureLevel(DataInputStream in, int maxFeatureLevel)
+            throws IOException {
+        int featureLevel = readFeatureLevel(in);
+        if (featureLevel > maxFeatureLevel) {
+            throw new FeatureLevelException(featureLevel, maxFeatureLevel);
+        }
+        return featureLevel;
     }
 
     /** Reads the beginning of a state and returns the feature level that the state requires. */

@@ -190,7 +190,7 @@ class MemoryAdmissionControlTest {
         var archive = new ByteArrayOutputStream();
         limit.propose(set("key", 9_000_000));
         SnapshotArchive.write(
-                new ArchiveInfo("", 1, 1, SnapshotArchive.VERSION, "", ""),
+                new ArchiveInfo("", 1, 1, SnapshotArchive.VERSION, "", "", ""),
                 store.current(),
                 Fsm.TABLES,
                 archive);

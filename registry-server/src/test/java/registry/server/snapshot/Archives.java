@@ -13,7 +13,7 @@ public final class Archives {
     public static byte[] of(State state, List<TableDef<?>> tables) throws IOException {
         var out = new ByteArrayOutputStream();
         SnapshotArchive.write(
-                new ArchiveInfo("", state.index(), 1, 1, "dc1", "n1"), state, tables, out);
+                new ArchiveInfo("", state.index(), 1, 1, "dc1", "n1", "c1"), state, tables, out);
         return out.toByteArray();
     }
 }

@@ -1,0 +1,161 @@
+package registry.agent.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import registry.agent.config.SnapshotAgentConfig;
+import registry.common.task.VirtualClock;
+import registry.server.fsm.Fsm;
+import registry.server.snapshot.ArchiveInfo;
+import registry.server.snapshot.SnapshotArchive;
+import registry.server.state.State;
+
+/**
+ * Tests retention with servers that share a directory. The servers restart, fail to save, change
+ * clusters and have wrong clocks, in random order. After every step, the directory must hold
+ * exactly the last {@code retain} snapshots of every cluster that has ever existed.
+ */
+class SnapshotRetentionTest {
+    private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
+    private static final Duration INTERVAL = Duration.ofHours(1);
+    private static final int STEPS = 80;
+
+    @TempDir private Path dir;
+
+    /** The serial numbers of the snapshots that should exist, by cluster ID and oldest first. */
+    private final Map<String, List<Long>> expected = new HashMap<>();
+
+    private int retain;
+    private long serialNumber;
+
+    private final class Server {
+        private final VirtualClock clock = new VirtualClock();
+        private String clusterId = "first";
+        private boolean isDiskFull;
+        private SnapshotScheduler scheduler;
+
+        Server() {
+            clock.setNow(START);
+            scheduler = newScheduler();
+        }
+
+        SnapshotScheduler newScheduler() {
+            var store = new SnapshotStore(new SnapshotAgentConfig(INTERVAL, retain, dir, ""), dir);
+            return new SnapshotScheduler(
+                    store, this::write, () -> clusterId, INTERVAL, () -> true, (_, _) -> {}, clock);
+        }
+
+        private void write(OutputStream out) throws IOException {
+            if (isDiskFull) {
+                throw new IOException("No space left on device");
+            }
+            serialNumber++;
+            var info =
+                    new ArchiveInfo(
+                            "", serialNumber, 1, SnapshotArchive.VERSION, "dc1", "n1", clusterId);
+            SnapshotArchive.write(info, State.empty(), Fsm.TABLES, out);
+            List<Long> kept = expected.computeIfAbsent(clusterId, _ -> new ArrayList<>());
+            kept.add(serialNumber);
+            if (kept.size() > retain) {
+                kept.removeFirst();
+            }
+        }
+    }
+
+    static LongStream seeds() {
+        long first = Long.getLong("registry.seed", 1);
+        return LongStream.range(first, first + 5);
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void keepsTheLastSnapshotsOfEveryCluster(long seed) throws Exception {
+        var random = new Random(seed);
+        retain = 1 + random.nextInt(3);
+        List<Server> servers = List.of(new Server(), new Server(), new Server());
+        for (int step = 0; step < STEPS; step++) {
+            Server server = servers.get(random.nextInt(servers.size()));
+            switch (random.nextInt(12)) {
+                case 0, 1 -> server.scheduler = server.newScheduler();
+                // The server has lost its data, or was recovered with peers.json.
+                case 2 -> server.clusterId = "first-" + step;
+                case 3 -> server.clusterId = servers.get(random.nextInt(servers.size())).clusterId;
+                case 4 -> server.clusterId = "";
+                case 5 -> server.clock.setNow(START.plus(Duration.ofDays(random.nextInt(-9, 9))));
+                default ->
+                        servers.forEach(each -> each.clock.setNow(each.clock.now().plus(INTERVAL)));
+            }
+            server.isDiskFull = random.nextInt(10) == 0;
+
+            boolean hasAttempted = server.scheduler.saveIfDue() != null;
+
+            assertThat(stored()).as("seed %d, step %d", seed, step).isEqualTo(expected);
+            if (server.clusterId.isEmpty()) {
+                assertThat(hasAttempted).as("a server without a cluster saves").isFalse();
+            }
+        }
+        assertThat(expected).hasSizeGreaterThan(1);
+        assertThat(serialNumber)
+                .isGreaterThan(expected.values().stream().mapToLong(List::size).sum());
+    }
+
+    @Test
+    void snapshotOfAnotherClusterDoesNotPostponeTheFirstSnapshot() throws Exception {
+        retain = 1;
+        var server = new Server();
+        server.scheduler.saveIfDue();
+
+        server.clusterId = "second";
+        server.scheduler.saveIfDue();
+        server.clusterId = "third";
+        server.newScheduler().saveIfDue();
+
+        assertThat(stored()).containsOnlyKeys("first", "second", "third");
+    }
+
+    @Test
+    void recommendsOnlySnapshotsOfTheSameClusterUnlessItIsUnknown() throws Exception {
+        retain = 1;
+        var server = new Server();
+        server.scheduler.saveIfDue();
+        server.clusterId = "second";
+        server.clock.setNow(START.plus(INTERVAL));
+        server.scheduler.saveIfDue();
+        var store = new SnapshotStore(new SnapshotAgentConfig(INTERVAL, retain, dir, ""), dir);
+
+        assertThat(store.newestFile("first").orElseThrow()).asString().endsWith("-first.snap");
+        assertThat(store.newestFile("third")).isEmpty();
+        assertThat(store.newestFile("")).isPresent().isEqualTo(store.newestFile("second"));
+    }
+
+    /** Reads the serial numbers from the archives, in the order of their file names. */
+    private Map<String, List<Long>> stored() throws IOException {
+        Map<String, List<Long>> stored = new HashMap<>();
+        try (var files = Files.list(dir)) {
+            for (Path file : files.sorted().toList()) {
+                try (InputStream in = Files.newInputStream(file)) {
+                    ArchiveInfo info = SnapshotArchive.inspect(in).info();
+                    stored.computeIfAbsent(info.clusterId(), _ -> new ArrayList<>())
+                            .add(info.index());
+                }
+            }
+        }
+        return stored;
+    }
+}
