@@ -29,7 +29,6 @@
     <dependency>
       <groupId>registry</groupId>
       <artifactId>test-support</artifactId>
-      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>

@@ -25,7 +25,7 @@ import registry.common.os.DurableFiles;
  *
  * <p>This class is not thread-safe, except for {@link #client}, {@link #http} and {@link #log}.
  */
-public final class AgentProcess implements AutoCloseable {
+public final class AgentProcess implements AgentApi, AutoCloseable {
     private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
     private static final Duration EXIT_TIMEOUT = Duration.ofMinutes(3);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
@@ -380,6 +380,7 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /** Returns a client for the agent's HTTP API. */
+    @Override
     public RegistryClient client() {
         return client;
     }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 
 /** An agent of a {@link Cluster}, with methods to inject process, disk and clock faults. */
-public final class Node {
+public final class Node implements AgentApi {
     private final String name;
     private final String address;
     private final boolean server;
@@ -67,6 +67,7 @@ public final class Node {
     /**
      * Returns a client for the agent's HTTP API. Injected network faults do not affect this client.
      */
+    @Override
     public RegistryClient client() {
         return agent.client();
     }

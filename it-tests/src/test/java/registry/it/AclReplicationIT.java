@@ -1,8 +1,8 @@
 package registry.it;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
@@ -15,7 +15,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
-import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 
 /**
@@ -25,7 +24,6 @@ import registry.common.client.RegistryClient.Response;
 final class AclReplicationIT {
     private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";
     private static final String APP = "bbbbbbbb-1111-2222-3333-444444444444";
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @TempDir private Path directory;
 
@@ -42,14 +40,6 @@ final class AclReplicationIT {
                 .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
                 .denyByDefault(token, ROOT)
                 .prepare();
-    }
-
-    private static Response send(
-            AgentProcess agent, String secret, String method, String path, String body)
-            throws IOException, InterruptedException {
-        try (var client = new RegistryClient(agent.client().agent(), secret)) {
-            return client.send(method, path, body.getBytes(UTF_8), TIMEOUT);
-        }
     }
 
     @Test
@@ -70,24 +60,24 @@ final class AclReplicationIT {
                     """
                     {"Name": "app", "Rules": "key_prefix \\"\\" { policy = \\"write\\" }"}\
                     """;
-            assertThat(send(primary, ROOT, "PUT", "/v1/acl/policy", policy).status())
+            assertThat(primary.sendAs(ROOT, "PUT", "/v1/acl/policy", policy).status())
                     .isEqualTo(200);
             String token =
                     """
                     {"SecretID": "%s", "Policies": [{"Name": "app"}], "ExpirationTTL": "6h"}\
                     """
                             .formatted(APP);
-            assertThat(send(primary, ROOT, "PUT", "/v1/acl/token", token).status()).isEqualTo(200);
+            assertThat(primary.sendAs(ROOT, "PUT", "/v1/acl/token", token).status()).isEqualTo(200);
             await().ignoreExceptions()
-                    .until(() -> send(secondary, APP, "PUT", "/v1/kv/a", "x").status() == 200);
+                    .until(() -> secondary.sendAs(APP, "PUT", "/v1/kv/a", "x").status() == 200);
             // The replicator records the successful sync after it has applied the token.
             String synced = "Replicating from dc1. The last successful sync was \\d\\d? s ago";
             await().untilAsserted(() ->
                     assertThat(cli(secondary, "acl", "replication")).containsPattern(synced));
             Response written =
-                    send(secondary, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
+                    secondary.sendAs(ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
             assertThat(written.status()).isEqualTo(200);
-            assertThat(send(primary, ROOT, "GET", "/v1/acl/policy/name/new", "").status())
+            assertThat(primary.sendAs(ROOT, "GET", "/v1/acl/policy/name/new", "").status())
                     .isEqualTo(200);
 
             assertThat(secondary.log())
@@ -98,13 +88,13 @@ final class AclReplicationIT {
             // Unknown tokens must be denied while the primary datacenter is down. Consul differs
             // here: it grants every permission to the first request that presents an unknown
             // secret ID.
-            assertThat(send(secondary, "made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
-            assertThat(send(secondary, "made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
+            assertThat(secondary.sendAs("made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
+            assertThat(secondary.sendAs("made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
             String service = "{\"Node\": \"w\", \"Address\": \"10.0.0.1\"}";
-            assertThat(send(secondary, "made up", "PUT", "/v1/catalog/register", service).status())
+            assertThat(secondary.sendAs("made up", "PUT", "/v1/catalog/register", service).status())
                     .isEqualTo(403);
-            assertThat(send(secondary, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
-            Response rejected = send(secondary, ROOT, "PUT", "/v1/acl/policy", policy);
+            assertThat(secondary.sendAs(APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
+            Response rejected = secondary.sendAs(ROOT, "PUT", "/v1/acl/policy", policy);
             assertThat(rejected.status()).isEqualTo(500);
             assertThat(rejected.text())
                     .contains("failed to forward ACL write to primary datacenter dc1");
@@ -113,9 +103,9 @@ final class AclReplicationIT {
             Files.move(dataDir, directory.resolve("lost"));
             primary.restart();
             await().until(() -> status(secondary).contains("was recreated"));
-            assertThat(send(secondary, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
+            assertThat(secondary.sendAs(APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
             cli(secondary, "acl", "replication", "-accept");
-            await().until(() -> send(secondary, APP, "GET", "/v1/kv/a", "").status() == 403);
+            await().until(() -> secondary.sendAs(APP, "GET", "/v1/kv/a", "").status() == 403);
         }
     }
 
@@ -173,7 +163,7 @@ final class AclReplicationIT {
             successor.restart();
             awaitText(secondary, "/v1/agent/members?wan=1", "dc1-s2");
             cli(primary, "leave");
-            primary.awaitExit(TIMEOUT);
+            primary.awaitExit(WAIT_TIMEOUT);
             awaitText(secondary, "/v1/health/summary", "no response from 127.0.0.1:" + first[3]);
             revoke(successor, secondary, old);
         }
@@ -181,7 +171,7 @@ final class AclReplicationIT {
 
     private static JsonNode createToken(AgentProcess primary, AgentProcess secondary)
             throws Exception {
-        JsonNode token = Json.tree(send(primary, ROOT, "PUT", "/v1/acl/token", "{}").body());
+        JsonNode token = Json.tree(primary.sendAs(ROOT, "PUT", "/v1/acl/token", "{}").body());
         awaitStatus(secondary, token, 200);
         return token;
     }
@@ -189,7 +179,7 @@ final class AclReplicationIT {
     private static void revoke(AgentProcess primary, AgentProcess secondary, JsonNode token)
             throws Exception {
         String path = "/v1/acl/token/" + token.path("AccessorID").asText();
-        assertThat(send(primary, ROOT, "DELETE", path, "").text()).isEqualTo("true");
+        assertThat(primary.sendAs(ROOT, "DELETE", path, "").text()).isEqualTo("true");
         awaitStatus(secondary, token, 403);
     }
 
@@ -197,17 +187,17 @@ final class AclReplicationIT {
         String secret = token.path("SecretID").asText();
         await().ignoreExceptions()
                 .until(
-                        () -> send(agent, secret, "GET", "/v1/acl/token/self", "").status(),
+                        () -> agent.sendAs(secret, "GET", "/v1/acl/token/self", "").status(),
                         status -> status == expected);
     }
 
     private static void awaitText(AgentProcess agent, String path, String text) {
-        await().untilAsserted(
-                        () -> assertThat(send(agent, ROOT, "GET", path, "").text()).contains(text));
+        await().untilAsserted(() ->
+                assertThat(agent.sendAs(ROOT, "GET", path, "").text()).contains(text));
     }
 
     private static String status(AgentProcess agent) throws IOException, InterruptedException {
-        return send(agent, "", "GET", "/v1/acl/replication", "").text();
+        return agent.sendAs("", "GET", "/v1/acl/replication", "").text();
     }
 
     private static Launcher.Result run(AgentProcess agent, String... args) {

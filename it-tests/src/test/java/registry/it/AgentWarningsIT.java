@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -13,8 +12,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that failures of snapshots and notifications appear in the health summary. */
 final class AgentWarningsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(90);
-
     @TempDir private Path dir;
 
     @Test
@@ -64,7 +61,7 @@ final class AgentWarningsIT {
     private static void awaitSummary(AgentProcess agent, String text) {
         String summary =
                 await().until(
-                                () -> agent.client().get("/v1/health/summary", TIMEOUT).text(),
+                                () -> agent.get("/v1/health/summary").text(),
                                 body -> body.contains(text));
         assertThat(summary).doesNotContain("hunter2");
     }

@@ -3,27 +3,23 @@ package registry.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests that an agent logs and persists the status changes of its checks. */
 final class CheckHistoryIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     @Test
     void keepsCheckHistoryAfterCrash() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
-            put(
-                    agent,
+            agent.put(
                     "/v1/agent/check/register",
                     "{\"ID\":\"door\",\"Name\":\"door\",\"TTL\":\"24h\"}");
-            put(agent, "/v1/agent/check/pass/door?note=closed+again", "");
-            put(agent, "/v1/agent/check/fail/door?note=stands+open", "");
-            put(agent, "/v1/agent/check/warn/door?note=creaks", "");
+            agent.put("/v1/agent/check/pass/door?note=closed+again", "");
+            agent.put("/v1/agent/check/fail/door?note=stands+open", "");
+            agent.put("/v1/agent/check/warn/door?note=creaks", "");
             agent.kill();
             agent.restart();
-            var response = agent.client().get("/v1/health/history?check=door", TIMEOUT);
+            var response = agent.get("/v1/health/history?check=door");
             assertThat(response.status()).isEqualTo(200);
             assertThat(response.text())
                     .contains(
@@ -40,27 +36,21 @@ final class CheckHistoryIT {
     }
 
     @Test
-    void logsCriticalCheckAtWarnWithItsOutput() throws Exception {
-        try (AgentProcess agent = AgentProcess.agent().start()) {
-            put(agent, "/v1/agent/check/register", "{\"Name\":\"api\",\"TTL\":\"24h\"}");
-            put(agent, "/v1/agent/check/pass/api", "");
-            put(
-                    agent,
-                    "/v1/agent/check/update/api",
-                    """
-                    {"Status": "critical", "Output": "GET http://user:secret@api:80/health?key=secret\\nreturned 503"}
-                    """);
+    @ExtendWith(SharedAgentExtension.class)
+    void logsCriticalCheckAtWarnWithItsOutput(AgentProcess agent) throws Exception {
+        agent.put("/v1/agent/check/register", "{\"Name\":\"logged\",\"TTL\":\"24h\"}");
+        agent.put("/v1/agent/check/pass/logged", "");
+        agent.put(
+                "/v1/agent/check/update/logged",
+                """
+                {"Status": "critical", "Output": "GET http://user:secret@api:80/health?key=secret\\nreturned 503"}
+                """);
 
-            await().until(() -> agent.log().contains("check is now critical"));
-            assertThat(agent.log())
-                    .containsPattern("INFO.* check is now passing: check=api")
-                    .containsPattern(
-                            "WARN.* check is now critical: check=api previous=passing output=\"GET http://api:80 returned 503\"");
-        }
-    }
-
-    private static void put(AgentProcess agent, String path, String body) throws Exception {
-        var response = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        await().until(() -> agent.log().contains("check is now critical: check=logged"));
+        agent.put("/v1/agent/check/deregister/logged", "");
+        assertThat(agent.log())
+                .containsPattern("INFO.* check is now passing: check=logged")
+                .containsPattern(
+                        "WARN.* check is now critical: check=logged previous=passing output=\"GET http://api:80 returned 503\"");
     }
 }

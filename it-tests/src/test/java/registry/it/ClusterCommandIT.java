@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_MILLIS;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -22,7 +23,6 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -47,7 +47,6 @@ import registry.common.tls.ClientTls;
  * the module {@code test-kit} cover the effects of its commands.
  */
 final class ClusterCommandIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final Path SPEC =
             Path.of("../api-spec/src/main/resources/openapi/test-cluster.yaml");
@@ -95,7 +94,7 @@ final class ClusterCommandIT {
                     authorization.isEmpty() ? Map.of() : Map.of("Authorization", authorization);
             String[] words = route.split(" ");
             return RegistryClient.shortLived(uri("/control"), headers, ClientTls.DEFAULT)
-                    .send(words[0], words[1], body.getBytes(UTF_8), TIMEOUT);
+                    .send(words[0], words[1], body.getBytes(UTF_8), WAIT_TIMEOUT);
         }
 
         ProcessHandle agent() {
@@ -119,7 +118,7 @@ final class ClusterCommandIT {
         @Override
         public void close() throws Exception {
             process.getOutputStream().close();
-            assertThat(process.waitFor(TIMEOUT)).isTrue();
+            assertThat(process.waitFor(WAIT_TIMEOUT)).isTrue();
             assertThat(temp).isEmptyDirectory();
         }
     }

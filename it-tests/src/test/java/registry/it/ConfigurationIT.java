@@ -11,7 +11,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,8 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
  * written for Consul, IPv6-only addresses, and HTTPS without a certificate.
  */
 final class ConfigurationIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
     @TempDir private Path directory;
 
     @Test
@@ -98,7 +95,7 @@ final class ConfigurationIT {
                     """);
             Files.move(next, second, StandardCopyOption.REPLACE_EXISTING);
             await().untilAsserted(() ->
-                    assertThat(get(agent, "/v1/health/service/web?passing"))
+                    assertThat(agent.get("/v1/health/service/web?passing").text())
                             .contains("\"user.name\":\"ops\""));
         }
     }
@@ -127,9 +124,10 @@ final class ConfigurationIT {
                                                         "interval",
                                                         "1s"))));
         try (AgentProcess agent = setup.start()) {
-            assertThat(get(agent, "/v1/status/leader")).contains("\"[::1]:" + ports[3] + "\"");
+            assertThat(agent.get("/v1/status/leader").text())
+                    .contains("\"[::1]:" + ports[3] + "\"");
             await().untilAsserted(() ->
-                    assertThat(get(agent, "/v1/health/service/web?passing"))
+                    assertThat(agent.get("/v1/health/service/web?passing").text())
                             .contains("\"Address\":\"::1\""));
         }
     }
@@ -140,10 +138,6 @@ final class ConfigurationIT {
         } catch (IOException e) {
             return false;
         }
-    }
-
-    private static String get(AgentProcess agent, String path) throws Exception {
-        return agent.client().get(path, TIMEOUT).text();
     }
 
     @Test

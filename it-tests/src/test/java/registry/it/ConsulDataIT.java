@@ -1,12 +1,12 @@
 package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -21,13 +21,12 @@ import registry.common.client.RegistryClient;
  */
 final class ConsulDataIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @TempDir private Path dir;
 
     private static int keys(AgentProcess agent) throws Exception {
-        JsonNode keys = JSON.readTree(agent.client().get("/v1/kv/?keys", TIMEOUT).body());
+        JsonNode keys = JSON.readTree(agent.get("/v1/kv/?keys").body());
         return keys.size();
     }
 
@@ -35,7 +34,7 @@ final class ConsulDataIT {
     void restoresAndExportsConsulSnapshot() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().with("node_name", "new").start()) {
             String http = agent.http();
-            agent.client().put("/v1/kv/a", new byte[] {1}, TIMEOUT);
+            agent.client().put("/v1/kv/a", new byte[] {1}, WAIT_TIMEOUT);
             byte[] snapshot = Files.readAllBytes(FILES.resolve("plain.snap"));
             Path truncated = Files.write(dir.resolve("cut.snap"), Arrays.copyOf(snapshot, 3000));
             assertThat(Launcher.run(http, "snapshot", "restore", truncated.toString()).err())
@@ -56,14 +55,13 @@ final class ConsulDataIT {
                     .containsPattern("Made by +Consul")
                     .containsPattern("KVS +308 ");
 
-            agent.client().put("/v1/kv/a", new byte[] {1}, TIMEOUT);
+            agent.client().put("/v1/kv/a", new byte[] {1}, WAIT_TIMEOUT);
             Launcher.Result imported = Launcher.run(http, "import", dataDir("plain").toString());
             assertThat(imported.out())
                     .startsWith("Imported from Consul: keys: 308, ")
                     .endsWith("Registered services: 1\nRegistered checks: 1\n");
             assertThat(keys(agent)).isEqualTo(308);
-            assertThat(agent.client().get("/v1/agent/service/web-1", TIMEOUT).text())
-                    .contains("\"Port\":8080");
+            assertThat(agent.get("/v1/agent/service/web-1").text()).contains("\"Port\":8080");
         }
     }
 
@@ -89,13 +87,12 @@ final class ConsulDataIT {
         byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
             assertThat(keys(agent)).isEqualTo(308);
-            assertThat(agent.client().get("/v1/agent/self", TIMEOUT).text())
+            assertThat(agent.get("/v1/agent/self").text())
                     .contains("88ada96b-d328-722c-275e-3544b50d6acf");
-            assertThat(agent.client().get("/v1/agent/service/web-1", TIMEOUT).text())
-                    .contains("\"Port\":8080");
-            assertThat(agent.client().get("/v1/health/service/web?passing", TIMEOUT).text())
+            assertThat(agent.get("/v1/agent/service/web-1").text()).contains("\"Port\":8080");
+            assertThat(agent.get("/v1/health/service/web?passing").text())
                     .contains("service:web-1");
-            agent.client().put("/v1/kv/later", new byte[] {1}, TIMEOUT);
+            agent.client().put("/v1/kv/later", new byte[] {1}, WAIT_TIMEOUT);
             agent.kill();
             agent.restart();
             assertThat(keys(agent)).isEqualTo(309);
@@ -116,8 +113,8 @@ final class ConsulDataIT {
             try (var app =
                     new RegistryClient(
                             agent.client().agent(), "aaaaaaaa-0000-4000-8000-000000000002")) {
-                assertThat(app.get("/v1/kv/app/bytes", TIMEOUT).status()).isEqualTo(200);
-                assertThat(app.get("/v1/kv/empty", TIMEOUT).status()).isEqualTo(403);
+                assertThat(app.get("/v1/kv/app/bytes", WAIT_TIMEOUT).status()).isEqualTo(200);
+                assertThat(app.get("/v1/kv/empty", WAIT_TIMEOUT).status()).isEqualTo(403);
             }
         }
     }
@@ -127,7 +124,7 @@ final class ConsulDataIT {
         Path data = dataDir("plain");
         Files.write(data.resolve("raft/raft.db"), new byte[8192]);
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).prepare()) {
-            assertThat(Launcher.awaitExit(agent.spawn(), TIMEOUT)).isEqualTo(1);
+            assertThat(Launcher.awaitExit(agent.spawn(), WAIT_TIMEOUT)).isEqualTo(1);
             assertThat(agent.log())
                     .contains("failed to import Consul state")
                     .contains("is not a BoltDB file")

@@ -1,13 +1,11 @@
 package registry.it;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -22,7 +20,6 @@ import registry.common.client.RegistryClient.Response;
  * that use TLS.
  */
 final class DatacentersIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
     private static final int[] DC1_PORTS = Ports.free(5);
     private static final int[] DC2_PORTS = Ports.free(5);
@@ -40,7 +37,7 @@ final class DatacentersIT {
         dc2.spawn();
         dc1.awaitReady();
         dc2.awaitReady();
-        await().until(() -> get(dc1, "/v1/catalog/datacenters").equals("[\"dc1\",\"dc2\"]"));
+        await().until(() -> dc1.get("/v1/catalog/datacenters").text().equals("[\"dc1\",\"dc2\"]"));
     }
 
     private static AgentProcess prepare(String datacenter, int[] ports, int[] others) {
@@ -68,36 +65,26 @@ final class DatacentersIT {
         dc2.close();
     }
 
-    private static Response send(AgentProcess agent, String method, String path, String body)
-            throws IOException, InterruptedException {
-        return agent.client().send(method, path, body.getBytes(UTF_8), TIMEOUT);
-    }
-
-    private static String get(AgentProcess agent, String path)
-            throws IOException, InterruptedException {
-        return send(agent, "GET", path, "").text();
-    }
-
     @Test
     void forwardsReadsAndWritesToRemoteDatacenter() throws Exception {
-        assertThat(send(dc1, "PUT", "/v1/kv/a?dc=dc2", "far").text()).isEqualTo("true");
-        assertThat(send(dc1, "GET", "/v1/kv/a", "").status()).isEqualTo(404);
-        Response remote = send(dc1, "GET", "/v1/kv/a?raw&dc=dc2", "");
+        assertThat(dc1.send("PUT", "/v1/kv/a?dc=dc2", "far").text()).isEqualTo("true");
+        assertThat(dc1.send("GET", "/v1/kv/a", "").status()).isEqualTo(404);
+        Response remote = dc1.send("GET", "/v1/kv/a?raw&dc=dc2", "");
         assertThat(remote.text()).isEqualTo("far");
 
         String next =
                 "/v1/kv/a?raw&dc=dc2&wait=60s&index="
                         + remote.header("X-Consul-Index").orElseThrow();
         var blocked = CompletableFuture.supplyAsync(() -> uncheckedGet(dc1, next));
-        assertThat(send(dc2, "PUT", "/v1/kv/a", "changed").text()).isEqualTo("true");
+        assertThat(dc2.send("PUT", "/v1/kv/a", "changed").text()).isEqualTo("true");
         assertThat(blocked.get()).isEqualTo("changed");
 
         String service =
                 """
                 {"Datacenter":"dc2","Node":"w","Address":"10.0.0.1","Service":{"Service":"web"}}\
                 """;
-        assertThat(send(dc1, "PUT", "/v1/catalog/register", service).text()).isEqualTo("true");
-        assertThat(get(dc1, "/v1/health/service/web")).isEqualTo("[]");
+        assertThat(dc1.send("PUT", "/v1/catalog/register", service).text()).isEqualTo("true");
+        assertThat(dc1.get("/v1/health/service/web").text()).isEqualTo("[]");
         assertThat(Dns.addresses(DC1_PORTS[1], "web.service.dc2.consul"))
                 .containsExactly("10.0.0.1 0");
         assertThat(dc1.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
@@ -116,23 +103,23 @@ final class DatacentersIT {
                 """
                 {"Name":"api","Service":{"Service":"api","Failover":{"NearestN":1}}}\
                 """;
-        assertThat(send(dc1, "POST", "/v1/query", query).status()).isEqualTo(200);
+        assertThat(dc1.send("POST", "/v1/query", query).status()).isEqualTo(200);
         String service = "{\"Node\":\"%s\",\"Address\":\"%s\",\"Service\":{\"Service\":\"api\"}}";
-        send(dc2, "PUT", "/v1/catalog/register", service.formatted("far", "10.2.0.1"));
-        assertThat(get(dc1, "/v1/health/service/api?passing&dc=any")).contains("10.2.0.1");
-        assertThat(get(dc1, "/v1/query/api/execute")).contains("\"Failovers\":1", "10.2.0.1");
+        dc2.send("PUT", "/v1/catalog/register", service.formatted("far", "10.2.0.1"));
+        assertThat(dc1.get("/v1/health/service/api?passing&dc=any").text()).contains("10.2.0.1");
+        assertThat(dc1.get("/v1/query/api/execute").text()).contains("\"Failovers\":1", "10.2.0.1");
         assertThat(Dns.addresses(DC1_PORTS[1], "api.service.any.consul"))
                 .containsExactly("10.2.0.1 0");
         assertThat(Dns.addresses(DC1_PORTS[1], "api.query.consul")).containsExactly("10.2.0.1 0");
 
-        send(dc1, "PUT", "/v1/catalog/register", service.formatted("near", "10.1.0.1"));
-        assertThat(get(dc1, "/v1/health/service/api?passing&dc=any")).contains("10.1.0.1");
+        dc1.send("PUT", "/v1/catalog/register", service.formatted("near", "10.1.0.1"));
+        assertThat(dc1.get("/v1/health/service/api?passing&dc=any").text()).contains("10.1.0.1");
     }
 
     @Test
     void webUiShowsRemoteDatacenter() throws Exception {
         Browser.assumeInstalled();
-        send(dc2, "PUT", "/v1/kv/page", "x");
+        dc2.send("PUT", "/v1/kv/page", "x");
         try (var browser = new Browser(Files.createDirectory(directory.resolve("browser")))) {
             browser.open("http://" + dc1.http() + "/ui/#/kv");
             browser.awaitTrue("document.querySelector('header select')?.value === 'dc1'");
@@ -154,7 +141,7 @@ final class DatacentersIT {
 
     private static String uncheckedGet(AgentProcess agent, String path) {
         try {
-            return get(agent, path);
+            return agent.get(path).text();
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }
@@ -175,12 +162,16 @@ final class DatacentersIT {
             one.awaitReady();
             two.awaitReady();
             await().until(() ->
-                    get(one, "/v1/catalog/nodes?dc=dc2").contains("registry keyring -install=KEY"));
+                    one.get("/v1/catalog/nodes?dc=dc2")
+                            .text()
+                            .contains("registry keyring -install=KEY"));
             assertThat(two.cli("keyring", "-install=" + KEY).exit()).isZero();
-            await().until(() -> get(one, "/v1/catalog/nodes?dc=dc2").contains("\"dc2-s1\""));
+            await().until(() -> one.get("/v1/catalog/nodes?dc=dc2").text().contains("\"dc2-s1\""));
             assertThat(two.cli("keyring", "-remove=" + KEY).exit()).isZero();
             await().until(() ->
-                    get(one, "/v1/catalog/nodes?dc=dc2").contains("registry keyring -install=KEY"));
+                    one.get("/v1/catalog/nodes?dc=dc2")
+                            .text()
+                            .contains("registry keyring -install=KEY"));
         }
     }
 
@@ -201,7 +192,7 @@ final class DatacentersIT {
         assertThat(dc1.cli("snapshot", "save", "-datacenter=dc2", file).out())
                 .contains("Saved and verified snapshot");
         assertThat(dc1.cli("snapshot", "inspect", file).exit()).isZero();
-        assertThat(send(dc1, "PUT", "/v1/snapshot?dc=unknown", "no archive").text())
+        assertThat(dc1.send("PUT", "/v1/snapshot?dc=unknown", "no archive").text())
                 .isEqualTo("No path to datacenter");
     }
 }

@@ -2,6 +2,7 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -10,7 +11,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -29,7 +29,6 @@ import org.junit.jupiter.params.provider.CsvSource;
  * remove a fixture.
  */
 final class EarlierDataIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String TOKEN = "33333333-3333-3333-3333-333333333333";
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -81,7 +80,7 @@ final class EarlierDataIT {
     }
 
     private static JsonNode currentResponse(AgentProcess agent, String path) throws Exception {
-        return JSON.readTree(agent.client().get("/v1/" + path, TIMEOUT).body());
+        return JSON.readTree(agent.get("/v1/" + path).body());
     }
 
     /**
@@ -136,7 +135,7 @@ final class EarlierDataIT {
                         currentResponse(agent, read.getKey()),
                         read.getValue());
             }
-            assertThat(agent.client().put("/v1/kv/after", new byte[1], TIMEOUT).text())
+            assertThat(agent.client().put("/v1/kv/after", new byte[1], WAIT_TIMEOUT).text())
                     .isEqualTo("true");
         }
     }

@@ -3,6 +3,7 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
@@ -11,7 +12,6 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,8 +27,6 @@ import registry.api.json.Json;
  * level of any release.
  */
 final class FeatureLevelIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
     private static final Path SERVER_SOURCES = Path.of("../registry-server/src");
     private static final String TOO_OLD =
             "the cluster requires feature level 100, but this server supports only level";
@@ -58,17 +56,17 @@ final class FeatureLevelIT {
             // the newer build. The only effect is that the cluster cannot use the new feature.
             restart(s3, older);
             awaitRecordedLevels("s1=100, s2=100, s3=\\d{1,2}", s1);
-            assertThat(put(s1, "/v1/trial/a"))
+            assertThat(s1.send("PUT", "/v1/trial/a", "value").text())
                     .containsPattern("s3 \\(level \\d+\\)")
                     .contains("\"registry leave\" on s3");
-            assertThat(put(s1, "/v1/kv/mixed")).isEqualTo("true");
+            assertThat(s1.send("PUT", "/v1/kv/mixed", "value").text()).isEqualTo("true");
             awaitStaleRead(s3, "/v1/kv/mixed", "mixed");
 
             s3.kill();
             await().untilAsserted(() ->
-                    assertThat(put(s1, "/v1/trial/a"))
+                    assertThat(s1.send("PUT", "/v1/trial/a", "value").text())
                             .contains(", unreachable)", "raft remove-peer -id="));
-            assertThat(put(s1, "/v1/kv/degraded")).isEqualTo("true");
+            assertThat(s1.send("PUT", "/v1/kv/degraded", "value").text()).isEqualTo("true");
             assertThat(s1.cli("info").out())
                     .contains("feature_level_required = 1", "feature_level_supported = 100");
 
@@ -78,20 +76,20 @@ final class FeatureLevelIT {
             awaitRecordedLevels("s1=100, s2=100, s3=100", s1);
             s3.kill();
             makeLeader(s2, "s2");
-            assertThat(put(s2, "/v1/trial/used")).isEqualTo("true");
+            assertThat(s2.send("PUT", "/v1/trial/used", "value").text()).isEqualTo("true");
 
             // The new feature has been used, so the older build is now rejected. This applies both
             // to the existing server s3 and to the new server s4.
             s3.command(older);
             s3.spawn();
             s4.spawn();
-            assertThat(s3.awaitExit(TIMEOUT)).isEqualTo(4);
+            assertThat(s3.awaitExit(WAIT_TIMEOUT)).isEqualTo(4);
             assertThat(s3.log()).contains(TOO_OLD);
             await().until(() -> s4.log().contains(TOO_OLD));
-            assertThat(get(s2, "/v1/operator/raft/configuration"))
+            assertThat(s2.get("/v1/operator/raft/configuration").text())
                     .contains("\"s3\"")
                     .doesNotContain("\"s4\"");
-            assertThat(put(s2, "/v1/trial/later")).isEqualTo("true");
+            assertThat(s2.send("PUT", "/v1/trial/later", "value").text()).isEqualTo("true");
 
             restart(s3, newer);
             awaitStaleRead(s3, "/v1/trial/", "later");
@@ -114,17 +112,9 @@ final class FeatureLevelIT {
         server.restart();
     }
 
-    private static String get(AgentProcess server, String path) throws Exception {
-        return server.client().get(path, REQUEST_TIMEOUT).text();
-    }
-
-    private static String put(AgentProcess server, String path) throws Exception {
-        return server.client().put(path, "value".getBytes(UTF_8), REQUEST_TIMEOUT).text();
-    }
-
     private static void awaitStaleRead(AgentProcess server, String path, String key) {
         await().untilAsserted(() ->
-                assertThat(get(server, path + "?stale")).contains("\"Key\":\"" + key + "\""));
+                assertThat(server.get(path + "?stale").text()).contains("\"Key\":\"" + key + "\""));
     }
 
     /**
@@ -145,7 +135,7 @@ final class FeatureLevelIT {
     private static void makeLeader(AgentProcess server, String name) {
         await().ignoreExceptions()
                 .until(() -> {
-                    String configuration = get(server, "/v1/operator/raft/configuration");
+                    String configuration = server.get("/v1/operator/raft/configuration").text();
                     for (JsonNode peer : Json.tree(configuration.getBytes(UTF_8)).path("Servers")) {
                         if (peer.path("Node").asText().equals(name)) {
                             if (peer.path("Leader").asBoolean()) {

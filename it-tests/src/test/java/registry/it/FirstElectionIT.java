@@ -3,15 +3,12 @@ package registry.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Tests that agents explain, without a token, why a new cluster has no leader. */
 final class FirstElectionIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     @Test
     void statusReportsWhatServerAndClientAreWaitingFor() throws Exception {
         var acl = Map.of("enabled", true, "default_policy", "deny");
@@ -40,9 +37,8 @@ final class FirstElectionIT {
 
     private static void awaitStatus(AgentProcess agent, String reason) {
         await().ignoreExceptions()
-                .untilAsserted(() ->
-                        assertThat(agent.client().get("/v1/health/summary", TIMEOUT).text())
-                                .contains(reason));
+                .untilAsserted(
+                        () -> assertThat(agent.get("/v1/health/summary").text()).contains(reason));
         Launcher.Result status = agent.cli("status");
         assertThat(status.out()).contains(reason, "gossip key").doesNotContain("last known state");
         assertThat(status.exit()).isEqualTo(2);

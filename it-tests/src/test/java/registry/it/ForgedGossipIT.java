@@ -43,7 +43,7 @@ final class ForgedGossipIT {
                                 .with("retry_join", List.of("127.0.0.1:" + serverPorts[2]))
                                 .start()) {
             await().until(() -> writes(client));
-            JsonNode self = get(server, "/v1/agent/self");
+            JsonNode self = server.getJson("/v1/agent/self");
             String nodeId = self.at("/Config/NodeID").asText();
             Map<String, String> metadata =
                     Map.of(
@@ -75,13 +75,13 @@ final class ForgedGossipIT {
                 // Confirm that the message was accepted. Gossip is trusted for membership, so the
                 // forged member appears.
                 await().until(() ->
-                        get(server, "/v1/agent/members").toString().contains("invented"));
+                        server.getJson("/v1/agent/members").toString().contains("invented"));
                 await().during(OBSERVATION)
                         .atMost(TIMEOUT)
                         .untilAsserted(() -> {
                             assertThat(writes(client)).isTrue();
                             assertThat(
-                                            get(server, "/v1/operator/raft/configuration")
+                                            server.getJson("/v1/operator/raft/configuration")
                                                     .path("Servers"))
                                     .hasSize(1);
                         });
@@ -94,10 +94,6 @@ final class ForgedGossipIT {
 
     private static boolean writes(AgentProcess agent) throws Exception {
         return agent.client().put("/v1/kv/" + UUID.randomUUID(), new byte[1], TIMEOUT).isOk();
-    }
-
-    private static JsonNode get(AgentProcess agent, String path) throws Exception {
-        return Json.tree(agent.client().get(path, TIMEOUT).body());
     }
 
     /**

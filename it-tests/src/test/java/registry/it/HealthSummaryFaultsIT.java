@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
@@ -21,7 +20,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import registry.common.client.RegistryClient;
 
 /**
  * Tests the wording of {@code registry status} and of an already open web UI for maintenance,
@@ -31,7 +29,6 @@ import registry.common.client.RegistryClient;
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class HealthSummaryFaultsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int WARNING = 1;
     private static final int CRITICAL = 2;
     private static final int UNKNOWN = 3;
@@ -114,22 +111,15 @@ final class HealthSummaryFaultsIT {
         return server;
     }
 
-    private static String put(Node node, String path, String body) throws Exception {
-        RegistryClient.Response response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.isOk()).as(response.text()).isTrue();
-        return response.text();
-    }
-
     private static void registerService(Node node, String id, String name, String extraFields)
             throws Exception {
-        put(
-                node,
+        node.put(
                 "/v1/agent/service/register",
                 "{\"ID\": \"%s\", \"Name\": \"%s\", %s}".formatted(id, name, extraFields));
     }
 
     private static void setMaintenance(Node node, String id, boolean on) throws Exception {
-        put(node, "/v1/agent/service/maintenance/" + id + "?reason=kernel+update&enable=" + on, "");
+        node.put("/v1/agent/service/maintenance/" + id + "?reason=kernel+update&enable=" + on, "");
     }
 
     /**
@@ -186,20 +176,20 @@ final class HealthSummaryFaultsIT {
 
     @Test
     void reportsWarningAndFlappingChecks() throws Exception {
-        put(uiNode, "/v1/agent/check/warn/disk?note=97+%25+full", "");
+        uiNode.put("/v1/agent/check/warn/disk?note=97+%25+full", "");
         awaitReported("search is degraded", WARNING, "97 % full");
-        put(uiNode, "/v1/agent/check/pass/disk", "");
+        uiNode.put("/v1/agent/check/pass/disk", "");
         registerService(
                 uiNode,
                 "nervous",
                 "nervous",
                 "\"Check\": {\"CheckID\": \"nerves\", \"TTL\": \"1h\", \"Status\": \"passing\"}");
         for (int i = 0; i < 4; i++) {
-            put(uiNode, "/v1/agent/check/fail/nerves?note=503", "");
-            put(uiNode, "/v1/agent/check/pass/nerves", "");
+            uiNode.put("/v1/agent/check/fail/nerves?note=503", "");
+            uiNode.put("/v1/agent/check/pass/nerves", "");
         }
         awaitReported("nervous is flapping", WARNING, "changes in a minute");
-        put(uiNode, "/v1/agent/service/deregister/nervous", "");
+        uiNode.put("/v1/agent/service/deregister/nervous", "");
     }
 
     @Test

@@ -2,6 +2,7 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,7 +23,6 @@ import registry.api.json.Json;
  * only TLS 1.0, and host names whose address changes.
  */
 final class HostSettingsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String DEFINITIONS =
             """
             {"enable_local_script_checks": true, "checks": [
@@ -103,12 +103,13 @@ final class HostSettingsIT {
                             "JWKSCACert",
                             Files.readString(certificates.ca()));
             byte[] method = Json.write(Map.of("Name", "old", "Type", "jwt", "Config", config));
-            assertThat(agent.client().put("/v1/acl/auth-method", method, TIMEOUT).isOk()).isTrue();
+            assertThat(agent.client().put("/v1/acl/auth-method", method, WAIT_TIMEOUT).isOk())
+                    .isTrue();
 
             // The header is {"alg":"RS256"}. The login fetches the keys to check the signature.
             String jwt = "eyJhbGciOiJSUzI1NiJ9.e30.c2ln";
             byte[] login = Json.write(Map.of("AuthMethod", "old", "BearerToken", jwt));
-            agent.client().send("POST", "/v1/acl/login", login, TIMEOUT);
+            agent.client().send("POST", "/v1/acl/login", login, WAIT_TIMEOUT);
 
             await().until(() -> agent.log().contains("failed to fetch JWKS"));
             assertThat(agent.log()).contains(error);

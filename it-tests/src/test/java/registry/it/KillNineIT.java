@@ -1,11 +1,11 @@
 package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -21,7 +21,6 @@ import org.junit.jupiter.api.Test;
  * the restart.
  */
 final class KillNineIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** A check's status and the index of its last change. */
@@ -93,28 +92,22 @@ final class KillNineIT {
         register(
                 agent,
                 "{'Name':'dead','ID':'dead','Check':{'CheckID':'dead-tcp','TCP':'127.0.0.1:1','Interval':'1s'}}");
-        assertThat(
-                        agent.client()
-                                .put(
-                                        "/v1/agent/check/warn/warned-ttl?note=careful",
-                                        new byte[0],
-                                        TIMEOUT)
-                                .status())
+        assertThat(agent.send("PUT", "/v1/agent/check/warn/warned-ttl?note=careful", "").status())
                 .isEqualTo(200);
         var ids = new TreeSet<>(List.of("kept-ttl", "warned-ttl", "asked-script", "dead-tcp"));
         org.awaitility.Awaitility.await()
-                .atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     Map<String, CheckState> now = checks(agent, ids);
                     assertThat(now.get("asked-script").status()).isEqualTo("passing");
-                    assertThat(text(agent, "/v1/health/node/n1")).contains("onnection refused");
+                    assertThat(agent.get("/v1/health/node/n1").text())
+                            .contains("onnection refused");
                 });
         return checks(agent, ids);
     }
 
     private static void register(AgentProcess agent, String definition) throws Exception {
         byte[] body = definition.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
-        var response = agent.client().put("/v1/agent/service/register", body, TIMEOUT);
+        var response = agent.client().put("/v1/agent/service/register", body, WAIT_TIMEOUT);
         assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
@@ -126,7 +119,7 @@ final class KillNineIT {
             throws Exception {
         var states = new LinkedHashMap<String, CheckState>();
         var all = new ArrayList<JsonNode>();
-        JSON.readTree(text(agent, "/v1/health/node/n1")).forEach(all::add);
+        JSON.readTree(agent.get("/v1/health/node/n1").text()).forEach(all::add);
         for (String id : ids) {
             for (JsonNode check : all) {
                 if (check.path("CheckID").asText().equals(id)) {
@@ -139,9 +132,5 @@ final class KillNineIT {
             }
         }
         return states;
-    }
-
-    private static String text(AgentProcess agent, String path) throws Exception {
-        return agent.client().get(path, TIMEOUT).text();
     }
 }

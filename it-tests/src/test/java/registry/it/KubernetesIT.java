@@ -3,6 +3,7 @@ package registry.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
@@ -39,7 +40,6 @@ import org.junit.jupiter.api.io.TempDir;
 class KubernetesIT {
     private static final Path MANIFESTS = Path.of("../deploy/kubernetes");
     private static final Path ENTRYPOINT = Path.of("../packages/container/docker-entrypoint.sh");
-    private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /**
      * A script that starts a pod's container. Its arguments are the hosts file, the writable
@@ -228,7 +228,7 @@ class KubernetesIT {
     private void delete(String name) throws Exception {
         Process process = pods.get(name).process();
         process.destroy();
-        assertThat(process.waitFor(TIMEOUT)).as("%s exits on SIGTERM", name).isTrue();
+        assertThat(process.waitFor(WAIT_TIMEOUT)).as("%s exits on SIGTERM", name).isTrue();
         assertThat(process.exitValue()).isZero();
         // After Kubernetes deletes a pod, packets to its address are dropped instead of refused.
         // Simulate this by taking the pod's network interface down.

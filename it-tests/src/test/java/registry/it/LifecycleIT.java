@@ -3,13 +3,13 @@ package registry.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -31,28 +31,23 @@ import org.junit.jupiter.api.io.TempDir;
 final class LifecycleIT {
     private static final int HTTP = 0;
     private static final int GOSSIP = 2;
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @Test
     void serverExitsWithZeroOnSignal() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
-            put(agent, "/v1/kv/before", "the end");
+            agent.put("/v1/kv/before", "the end");
             agent.signal("TERM");
-            assertThat(agent.awaitExit(TIMEOUT)).isZero();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
             // Change bootstrap_expect and the datacenter, as an operator would before adding more
             // servers. The standalone server must keep its data.
             agent.reconfigure("bootstrap_expect", 3);
             agent.reconfigure("datacenter", "dc2");
             agent.restart();
             await().until(() ->
-                    agent.client()
-                            .get("/v1/catalog/node/n1", TIMEOUT)
-                            .text()
-                            .contains("\"Datacenter\":\"dc2\""));
-            assertThat(agent.client().get("/v1/kv/before?raw", TIMEOUT).text())
-                    .isEqualTo("the end");
+                    agent.get("/v1/catalog/node/n1").text().contains("\"Datacenter\":\"dc2\""));
+            assertThat(agent.get("/v1/kv/before?raw").text()).isEqualTo("the end");
             agent.signal("INT");
-            assertThat(agent.awaitExit(TIMEOUT)).as("exit code after SIGINT").isZero();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).as("exit code after SIGINT").isZero();
         }
     }
 
@@ -92,7 +87,7 @@ final class LifecycleIT {
     void leavesOnSigtermWithLeaveOnTerminate() {
         try (AgentProcess agent = fastLeavingAgent().with("leave_on_terminate", true).start()) {
             agent.signal("TERM");
-            assertThat(agent.awaitExit(TIMEOUT)).isEqualTo(0);
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isEqualTo(0);
         }
     }
 
@@ -114,7 +109,7 @@ final class LifecycleIT {
                         .start()) {
             Files.delete(java);
             agent.signal("TERM");
-            assertThat(agent.awaitExit(TIMEOUT)).isZero();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
             assertThat(agent.log()).contains("signal=terminated graceful=false");
         }
     }
@@ -125,7 +120,7 @@ final class LifecycleIT {
             Launcher.Result result = agent.cli("leave");
             assertThat(result.all()).contains("Graceful leave complete");
             assertThat(result.exit()).isZero();
-            assertThat(agent.awaitExit(TIMEOUT)).isEqualTo(0);
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isEqualTo(0);
         }
     }
 
@@ -150,10 +145,9 @@ final class LifecycleIT {
                     definitions.resolve("web.json"), "{\"service\": {\"name\": \"web\"}}");
             agent.signal("HUP");
             await().untilAsserted(() ->
-                    assertThat(agent.client().get("/v1/agent/service/web", TIMEOUT).status())
-                            .isEqualTo(200));
+                    assertThat(agent.get("/v1/agent/service/web").status()).isEqualTo(200));
             agent.signal("INT");
-            assertThat(agent.awaitExit(TIMEOUT)).isZero();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
         }
     }
 
@@ -213,14 +207,14 @@ final class LifecycleIT {
             agent.signal("HUP");
             await().until(() -> Files.exists(file) && Files.readString(file).contains("reloaded"));
             agent.signal("TERM");
-            assertThat(agent.awaitExit(TIMEOUT)).isZero();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
         }
     }
 
     @Test
     void ignoresSigpipe(AgentProcess agent) throws Exception {
         agent.signal("PIPE");
-        assertThat(agent.client().get("/v1/status/leader", TIMEOUT).status()).isEqualTo(200);
+        assertThat(agent.get("/v1/status/leader").status()).isEqualTo(200);
         assertThat(agent.isAlive()).isTrue();
     }
 
@@ -261,12 +255,10 @@ final class LifecycleIT {
     }
 
     @Test
-    void failsToStartWhenDataDirectoryIsInUse() {
-        try (AgentProcess first = AgentProcess.agent().start()) {
-            assertThat(startupError(AgentProcess.agent().dataDir(first.dataDir())))
-                    .contains(first.dataDir().toString());
-            assertThat(first.isReady()).as("first agent is still ready").isTrue();
-        }
+    void failsToStartWhenDataDirectoryIsInUse(AgentProcess first) {
+        assertThat(startupError(AgentProcess.agent().dataDir(first.dataDir())))
+                .contains(first.dataDir().toString());
+        assertThat(first.isReady()).as("first agent is still ready").isTrue();
     }
 
     @Test
@@ -297,15 +289,10 @@ final class LifecycleIT {
     private static String startupError(AgentProcess.Builder setup) {
         try (AgentProcess agent = setup.prepare()) {
             agent.spawn();
-            assertThat(agent.awaitExit(TIMEOUT)).as(agent.log()).isEqualTo(1);
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).as(agent.log()).isEqualTo(1);
             List<String> output = new ArrayList<>(agent.log().lines().toList());
             assertThat(output).as("no stack trace").noneMatch(line -> line.startsWith("\tat "));
             return String.join("\n", output);
         }
-    }
-
-    private static void put(AgentProcess agent, String path, String body) throws Exception {
-        var response = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 }

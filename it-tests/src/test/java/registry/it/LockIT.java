@@ -3,11 +3,11 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -25,8 +25,6 @@ import registry.api.json.Json;
 @ExtendWith(SharedAgentExtension.class)
 @Execution(ExecutionMode.CONCURRENT)
 final class LockIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
@@ -64,7 +62,7 @@ final class LockIT {
     }
 
     private int awaitExit(Process process) throws Exception {
-        return Launcher.awaitExit(process, TIMEOUT);
+        return Launcher.awaitExit(process, WAIT_TIMEOUT);
     }
 
     private Path trace() {
@@ -89,13 +87,13 @@ final class LockIT {
     }
 
     private void assertNoKeysRemain(String prefix) throws Exception {
-        assertThat(agent.client().get("/v1/kv/" + prefix + "?keys", TIMEOUT).status())
+        assertThat(agent.get("/v1/kv/" + prefix + "?keys").status())
                 .as("status of listing the lock's keys")
                 .isEqualTo(404);
     }
 
     private String holderSession(String prefix) throws Exception {
-        var response = agent.client().get("/v1/kv/" + prefix + "/.lock", TIMEOUT);
+        var response = agent.get("/v1/kv/" + prefix + "/.lock");
         return response.status() == 404
                 ? ""
                 : Json.tree(response.body()).path(0).path("Session").asText();
@@ -139,7 +137,7 @@ final class LockIT {
                                 .formatted(trace()));
         await().until(() -> Files.exists(trace()));
         String session = holderSession("li/lost");
-        agent.client().put("/v1/session/destroy/" + session, new byte[0], TIMEOUT);
+        agent.send("PUT", "/v1/session/destroy/" + session, "");
         assertThat(awaitExit(holder)).as(output()).isZero();
         assertThat(Files.readAllLines(trace())).containsExactly("in", "told");
         assertThat(output()).contains("Lock lost, killing child", "Cleanup succeeded");
@@ -177,8 +175,7 @@ final class LockIT {
         holder.destroy();
         awaitExit(holder);
         await().until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
-        assertThat(agent.client().get("/v1/session/info/" + session, TIMEOUT).text())
-                .isEqualTo("[]");
+        assertThat(agent.get("/v1/session/info/" + session).text()).isEqualTo("[]");
         assertNoKeysRemain("li/signal");
         assertThat(awaitExit(lock("-timeout=10s", "li/signal", "true")))
                 .as("lock is available without a lock delay: %s", output())

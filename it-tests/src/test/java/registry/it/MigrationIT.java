@@ -1,11 +1,11 @@
 package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
 final class MigrationIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
     private static final Pattern BLOCK = Pattern.compile("```sh\n(.*?)```", Pattern.DOTALL);
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     @TempDir private Path dir;
 
@@ -80,7 +79,7 @@ final class MigrationIT {
             }
             case "systemctl disable --now registry" -> {
                 agent.signal("TERM");
-                agent.awaitExit(TIMEOUT);
+                agent.awaitExit(WAIT_TIMEOUT);
             }
             case "systemctl enable --now consul", "systemctl disable --now consul" -> {}
             case "consul snapshot save before.snap", "consul snapshot save consul.snap" ->

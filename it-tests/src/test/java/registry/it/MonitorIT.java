@@ -1,8 +1,8 @@
 package registry.it;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
@@ -10,11 +10,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests that {@code registry monitor} streams the agent's log. */
 final class MonitorIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     private static Process monitor(AgentProcess agent, String option) throws IOException {
         return new ProcessBuilder(
                         List.of(
@@ -36,7 +35,7 @@ final class MonitorIT {
                 Thread.startVirtualThread(() -> {
                     while (!Thread.interrupted()) {
                         try {
-                            agent.client().put("/v1/agent/reload", new byte[0], TIMEOUT);
+                            agent.send("PUT", "/v1/agent/reload", "");
                             Thread.sleep(Duration.ofMillis(50));
                         } catch (IOException | InterruptedException e) {
                             return;
@@ -65,7 +64,7 @@ final class MonitorIT {
                 agent.signal("TERM");
                 String all = String.join("\n", lines.lines().toList());
                 assertThat(all).contains("Remote side ended the monitor!");
-                assertThat(monitor.waitFor(TIMEOUT.toSeconds(), SECONDS)).isTrue();
+                assertThat(monitor.waitFor(WAIT_TIMEOUT)).isTrue();
                 assertThat(monitor.exitValue()).isZero();
             } finally {
                 monitor.destroyForcibly();
@@ -74,18 +73,17 @@ final class MonitorIT {
     }
 
     @Test
-    void debugLevelLogsRequestsWithoutToken() throws Exception {
-        try (AgentProcess agent = AgentProcess.agent().start()) {
-            Process monitor = monitor(agent, "-log-level=debug");
-            try (BufferedReader lines = monitor.inputReader(UTF_8)) {
-                awaitLine(agent, lines, "reloaded");
-                agent.client().put("/v1/kv/a?flags=1&token=secret", new byte[0], TIMEOUT);
-                assertThat(awaitLine(agent, lines, "/v1/kv/a"))
-                        .containsPattern(
-                                "method=PUT url=/v1/kv/a\\?flags=1 from=127\\.0\\.0\\.1:[0-9]+ latency=");
-            } finally {
-                monitor.destroyForcibly();
-            }
+    @ExtendWith(SharedAgentExtension.class)
+    void debugLevelLogsRequestsWithoutToken(AgentProcess agent) throws Exception {
+        Process monitor = monitor(agent, "-log-level=debug");
+        try (BufferedReader lines = monitor.inputReader(UTF_8)) {
+            awaitLine(agent, lines, "reloaded");
+            agent.send("PUT", "/v1/kv/monitored?flags=1&token=secret", "");
+            assertThat(awaitLine(agent, lines, "/v1/kv/monitored"))
+                    .containsPattern(
+                            "method=PUT url=/v1/kv/monitored\\?flags=1 from=127\\.0\\.0\\.1:[0-9]+ latency=");
+        } finally {
+            monitor.destroyForcibly();
         }
     }
 

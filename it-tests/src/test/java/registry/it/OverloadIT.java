@@ -3,6 +3,7 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.io.OutputStream;
@@ -13,7 +14,6 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -31,8 +31,6 @@ import registry.common.client.RegistryClient;
  * neither crash an agent nor block other HTTP clients.
  */
 final class OverloadIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     /** The number of keys under {@code tree/}. Each entry is about 530 KB when encoded as JSON. */
     private static final int KEYS = 40;
 
@@ -80,7 +78,7 @@ final class OverloadIT {
                                     .getBytes(US_ASCII));
             for (int n = 0; n < 10; n++) {
                 put(server, "/v1/kv/other", new byte[1000]);
-                assertThat(client.client().get("/v1/agent/self", TIMEOUT).status()).isEqualTo(200);
+                assertThat(client.get("/v1/agent/self").status()).isEqualTo(200);
             }
         }
         for (CompletableFuture<Long> reader : readers) {
@@ -99,7 +97,7 @@ final class OverloadIT {
     }
 
     private static void put(AgentProcess agent, String path, byte[] value) throws Exception {
-        assertThat(agent.client().put(path, value, TIMEOUT).text()).isEqualTo("true");
+        assertThat(agent.client().put(path, value, WAIT_TIMEOUT).text()).isEqualTo("true");
     }
 
     /**

@@ -2,6 +2,7 @@ package registry.it;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -19,8 +20,6 @@ import registry.test.TestCluster;
 
 /** Tests the periodic snapshots that servers save when {@code snapshot_agent} is configured. */
 final class SnapshotAgentIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     @TempDir private Path dir;
 
     private List<Path> savedSnapshots() throws IOException {
@@ -49,7 +48,7 @@ final class SnapshotAgentIT {
                                         "local_storage",
                                                 Map.of("path", dir.resolve("saved").toString())))
                         .start()) {
-            agent.client().put("/v1/kv/a", new byte[] {1}, TIMEOUT);
+            agent.client().put("/v1/kv/a", new byte[] {1}, WAIT_TIMEOUT);
             awaitNewerSnapshot(dir);
             awaitNewerSnapshot(savedSnapshots().getLast());
             agent.kill();
@@ -58,8 +57,7 @@ final class SnapshotAgentIT {
             awaitNewerSnapshot(newest);
             Awaitility.await()
                     .until(() ->
-                            agent.client()
-                                    .get("/v1/agent/metrics", TIMEOUT)
+                            agent.get("/v1/agent/metrics")
                                     .text()
                                     .contains("snapshot_agent.last_success"));
             // Old snapshots are deleted after the new one appears, and the kill may have left an
@@ -113,7 +111,8 @@ final class SnapshotAgentIT {
                         .contains("acknowledged-key");
             }
             try (var anonymous = new RegistryClient(owner.http(), null)) {
-                assertThat(anonymous.get("/v1/snapshot?stale", TIMEOUT).status()).isEqualTo(403);
+                assertThat(anonymous.get("/v1/snapshot?stale", WAIT_TIMEOUT).status())
+                        .isEqualTo(403);
             }
 
             leader.kill();

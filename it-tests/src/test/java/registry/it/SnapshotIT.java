@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.attribute.PosixFilePermission.OTHERS_EXECUTE;
 import static java.nio.file.attribute.PosixFilePermission.OTHERS_READ;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.ByteArrayOutputStream;
@@ -30,14 +31,14 @@ import registry.common.os.DurableFiles;
  * other than the one that saved the snapshot.
  */
 final class SnapshotIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final int KEYS = 40;
     private static final int VALUE_BYTES = 60_000;
 
     @TempDir private Path dir;
 
     private static void put(AgentProcess agent, String key, byte[] value) throws Exception {
-        assertThat(agent.client().put("/v1/kv/" + key, value, TIMEOUT).text()).isEqualTo("true");
+        assertThat(agent.client().put("/v1/kv/" + key, value, WAIT_TIMEOUT).text())
+                .isEqualTo("true");
     }
 
     private static byte[] save(AgentProcess agent) throws IOException {
@@ -64,12 +65,12 @@ final class SnapshotIT {
      * that call.
      */
     private static long verifiedSeed(AgentProcess agent) throws Exception {
-        long seed = Long.parseLong(agent.client().get("/v1/kv/which?raw", TIMEOUT).text());
+        long seed = Long.parseLong(agent.get("/v1/kv/which?raw").text());
         var random = new Random(seed);
         var value = new byte[VALUE_BYTES];
         for (int i = 0; i < KEYS; i++) {
             random.nextBytes(value);
-            assertThat(agent.client().get("/v1/kv/many/" + i + "?raw", TIMEOUT).body())
+            assertThat(agent.get("/v1/kv/many/" + i + "?raw").body())
                     .as("key %d of data set %d", i, seed)
                     .isEqualTo(value);
         }
@@ -82,7 +83,7 @@ final class SnapshotIT {
             put(agent, "a", "saved".getBytes(UTF_8));
             Path file = Files.write(dir.resolve("a.snap"), save(agent));
             put(agent, "a", "later".getBytes(UTF_8));
-            long index = agent.client().get("/v1/kv/a", TIMEOUT).index().orElseThrow();
+            long index = agent.get("/v1/kv/a").index().orElseThrow();
             CompletableFuture<Response> waiting =
                     getAsync(agent, "/v1/kv/a?wait=30s&index=" + index);
             CompletableFuture<Response> listing =
@@ -92,7 +93,7 @@ final class SnapshotIT {
                     .isGreaterThan(index);
             assertThat(listing.get(10, TimeUnit.SECONDS).index().orElseThrow())
                     .isGreaterThan(index);
-            assertThat(agent.client().get("/v1/kv/a?raw", TIMEOUT).text()).isEqualTo("saved");
+            assertThat(agent.get("/v1/kv/a?raw").text()).isEqualTo("saved");
         }
     }
 
@@ -119,14 +120,14 @@ final class SnapshotIT {
                                         Map.of("name", "web", "check", Map.of("ttl", "1h")))
                                 .dataDir(data)
                                 .start()) {
-            client.client().put("/v1/agent/check/pass/service:web", new byte[0], TIMEOUT);
+            client.send("PUT", "/v1/agent/check/pass/service:web", "");
             Path saved = Files.write(dir.resolve("a.snap"), save(server));
             client.signal("INT");
-            client.awaitExit(TIMEOUT);
+            client.awaitExit(WAIT_TIMEOUT);
             DurableFiles.deleteTree(data);
             client.restart();
             byte[] another = "{\"Name\": \"new\"}".getBytes(UTF_8);
-            client.client().put("/v1/agent/service/register", another, TIMEOUT);
+            client.client().put("/v1/agent/service/register", another, WAIT_TIMEOUT);
             assertThat(server.client().upload("/v1/snapshot", saved).status()).isEqualTo(200);
             awaitWakeUp()
                     .untilAsserted(() -> {
@@ -138,7 +139,7 @@ final class SnapshotIT {
 
     private static String passingInstances(AgentProcess agent, String service) throws Exception {
         String path = "/v1/health/service/" + service + "?passing";
-        return agent.client().get(path, TIMEOUT).text().strip();
+        return agent.get(path).text().strip();
     }
 
     /**
@@ -199,7 +200,7 @@ final class SnapshotIT {
     private static CompletableFuture<Response> getAsync(AgentProcess agent, String path) {
         return CompletableFuture.supplyAsync(() -> {
             try {
-                return agent.client().get(path, TIMEOUT);
+                return agent.get(path);
             } catch (IOException e) {
                 throw new java.io.UncheckedIOException(e);
             } catch (InterruptedException e) {
@@ -213,12 +214,11 @@ final class SnapshotIT {
         try (AgentProcess old = AgentProcess.agent().start();
                 AgentProcess fresh = AgentProcess.agent().with("node_name", "n2").start()) {
             fill(old, 1);
-            long index = old.client().get("/v1/kv/which", TIMEOUT).index().orElseThrow();
+            long index = old.get("/v1/kv/which").index().orElseThrow();
             Path file = Files.write(dir.resolve("old.snap"), save(old));
             assertThat(fresh.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
             assertThat(verifiedSeed(fresh)).isEqualTo(1);
-            assertThat(fresh.client().get("/v1/kv/which", TIMEOUT).index().orElseThrow())
-                    .isGreaterThan(index);
+            assertThat(fresh.get("/v1/kv/which").index().orElseThrow()).isGreaterThan(index);
             fresh.kill();
             fresh.restart();
             assertThat(verifiedSeed(fresh)).isEqualTo(1);

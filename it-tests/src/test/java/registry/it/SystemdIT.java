@@ -2,11 +2,11 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -17,8 +17,6 @@ import registry.common.harness.CleanupReaper;
  * Tests that an agent sends the expected notifications to systemd and writes no secrets to its log.
  */
 final class SystemdIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     /**
      * A script that prints each notification as one line. It is written in Python because the JDK
      * does not support Unix datagram sockets.
@@ -83,7 +81,7 @@ final class SystemdIT {
                             .hasSizeGreaterThanOrEqualTo(2));
 
             agent.signal("TERM");
-            assertThat(agent.awaitExit(TIMEOUT)).as("exit code after SIGTERM").isZero();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).as("exit code after SIGTERM").isZero();
             await().untilAsserted(
                             () -> assertThat(notifications).content().contains("STOPPING=1\n"));
             assertThat(directory.resolve("logs/consul.log"))

@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -23,7 +22,6 @@ import registry.api.json.Json;
 
 /** Runs the CLI in a pseudo-terminal against an agent with default-deny ACLs. */
 final class TerminalIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String TOKEN = "root";
     private static final String BEGINNING_OF_LINE = "\u0001";
 
@@ -153,7 +151,7 @@ final class TerminalIT {
 
     @Test
     void statusAndWhyAgreeUntilDepartedNodeIsDismissed() throws Exception {
-        put(
+        agent.put(
                 "/v1/catalog/register",
                 """
                 {"Node": "db1", "Address": "192.0.2.1", "Service": {"Service": "db", "Port": 5432}}
@@ -162,7 +160,7 @@ final class TerminalIT {
         assertThat(cli("services", "list", "db").lines()).hasSize(2);
         assertThat(cli("why", "db1")).startsWith("Node db1 is healthy: 1 instance, 0 checks");
 
-        put("/v1/catalog/deregister", "{\"Node\": \"db1\"}");
+        agent.put("/v1/catalog/deregister", "{\"Node\": \"db1\"}");
         for (String command : List.of("status", "why db", "why db1")) {
             Launcher.Result result = run(command.split(" "));
             assertThat(result.out()).contains("Node db1 has left", "registry dismiss node:db1");
@@ -173,11 +171,6 @@ final class TerminalIT {
         assertThat(run("status").out()).doesNotContain("db1");
         assertThat(run("why", "db").exit()).isEqualTo(3);
         assertThat(run("dismiss", "node:db1").exit()).isEqualTo(1);
-    }
-
-    private static void put(String path, String body) throws Exception {
-        var response = agent.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
     @Test

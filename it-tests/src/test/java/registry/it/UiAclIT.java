@@ -1,6 +1,5 @@
 package registry.it;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -17,7 +16,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.api.json.Json;
 
 /**
  * Tests the web UI in Chromium against an agent with default-deny ACLs. The tests cover signing in,
@@ -25,7 +23,6 @@ import registry.api.json.Json;
  */
 final class UiAclIT {
     private static final String MANAGEMENT_TOKEN = "root";
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * The JSON fields that grant permissions and are valid in both a token and a role: policies,
@@ -53,15 +50,17 @@ final class UiAclIT {
                                 Map.of("enabled", true, "docs_url", "https://example.org/docs"))
                         .denyByDefault("initial_management", MANAGEMENT_TOKEN)
                         .start();
-        put("/v1/agent/service/register", "{\"Name\": \"payment\", \"Check\": {\"TTL\": \"1h\"}}");
-        put("/v1/session/create", "{}");
-        put("/v1/kv/config/limit", "100");
-        put(
+        agent.putJson(
+                "/v1/agent/service/register",
+                "{\"Name\": \"payment\", \"Check\": {\"TTL\": \"1h\"}}");
+        agent.putJson("/v1/session/create", "{}");
+        agent.putJson("/v1/kv/config/limit", "100");
+        agent.putJson(
                 "/v1/acl/policy",
                 """
                 {"Name": "reader", "Rules": "node_prefix \\"\\" { policy = \\"read\\" } service \\"consul\\" { policy = \\"read\\" }"}
                 """);
-        put(
+        agent.putJson(
                 "/v1/acl/role",
                 "{\"Name\": \"ops\", \"Policies\": [{\"Name\": \"global-management\"}]}");
         browser = new Browser(profile);
@@ -157,7 +156,7 @@ final class UiAclIT {
 
     @Test
     void doesNotPresentFilteredListsAsCompleteOrEmpty() throws Exception {
-        JsonNode token = put("/v1/acl/token", "{\"Policies\": [{\"Name\": \"reader\"}]}");
+        JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"reader\"}]}");
         open(token.path("SecretID").asText(), "#/");
         browser.awaitText("h1", "Cluster health is unknown");
         assertThat(browser.texts(".total-value")).startsWith("0", "0", "1");
@@ -186,7 +185,7 @@ final class UiAclIT {
 
     @Test
     void listsPermissionsThatTokenInheritsFromRole() throws Exception {
-        put(
+        agent.putJson(
                 "/v1/acl/token",
                 """
                 {"Description": "Ann", "Roles": [{"Name": "ops"}], "ServiceIdentities": [{"ServiceName": "web"}], "ExpirationTTL": "8h30m"}
@@ -214,11 +213,12 @@ final class UiAclIT {
         browser.click(".name-cell a", "created");
         browser.fill("[name=rules]", "# second");
         save("Saved");
-        assertThat(get("/v1/acl/policy/name/created").toString())
+        assertThat(agent.getJson("/v1/acl/policy/name/created").toString())
                 .contains("\"Rules\":\"# second\"", "\"Datacenters\":[\"dc1\",\"dc2\"]");
 
         delete("policy");
-        assertThat(get("/v1/acl/policies").findValuesAsText("Name")).doesNotContain("created");
+        assertThat(agent.getJson("/v1/acl/policies").findValuesAsText("Name"))
+                .doesNotContain("created");
     }
 
     @Test
@@ -235,13 +235,14 @@ final class UiAclIT {
         browser.click(".name-cell a", "deployer");
         browser.click("button", "Remove");
         save("Saved");
-        JsonNode role = get("/v1/acl/role/name/deployer");
+        JsonNode role = agent.getJson("/v1/acl/role/name/deployer");
         assertThat(role.at("/Policies/0/Name").asText()).isEqualTo("reader");
         assertThat(role.at("/TemplatedPolicies/0/TemplateName").asText()).isEqualTo("builtin/dns");
         assertThat(role.path("NodeIdentities")).isEmpty();
 
         delete("role");
-        assertThat(get("/v1/acl/roles").findValuesAsText("Name")).doesNotContain("deployer");
+        assertThat(agent.getJson("/v1/acl/roles").findValuesAsText("Name"))
+                .doesNotContain("deployer");
     }
 
     @Test
@@ -264,7 +265,7 @@ final class UiAclIT {
         browser.click(".secret button", "Copy");
         browser.awaitText(".secret button", "Copied");
         String accessorId = browser.texts(".copyable code").getLast();
-        JsonNode token = get("/v1/acl/token/" + accessorId);
+        JsonNode token = agent.getJson("/v1/acl/token/" + accessorId);
 
         assertThat(token.toString())
                 .contains(
@@ -284,10 +285,11 @@ final class UiAclIT {
         open(MANAGEMENT_TOKEN, "#/acls/tokens/" + accessorId);
         browser.click(".option", "ops");
         save("Saved");
-        assertThat(get("/v1/acl/token/" + accessorId).path("Roles")).isEmpty();
+        assertThat(agent.getJson("/v1/acl/token/" + accessorId).path("Roles")).isEmpty();
 
         delete("token");
-        assertThat(get("/v1/acl/tokens").findValuesAsText("AccessorID")).doesNotContain(accessorId);
+        assertThat(agent.getJson("/v1/acl/tokens").findValuesAsText("AccessorID"))
+                .doesNotContain(accessorId);
     }
 
     @ParameterizedTest
@@ -303,17 +305,17 @@ final class UiAclIT {
             throws Exception {
         String body =
                 "{\"Description\": \"before\", %s}".formatted(fields.replace("GRANTS", ALL_GRANTS));
-        String id = put("/v1/acl/" + kind, body).path(idField).asText();
+        String id = agent.putJson("/v1/acl/" + kind, body).path(idField).asText();
         String path = "/v1/acl/" + kind + "/" + id;
-        JsonNode original = get(path);
+        JsonNode original = agent.getJson(path);
         open(MANAGEMENT_TOKEN, "#/acls/" + plural + "/" + id);
 
         save("No changes to save");
-        assertThat(get(path)).isEqualTo(original);
+        assertThat(agent.getJson(path)).isEqualTo(original);
 
         browser.fill("[name=description]", "after");
         save("Saved");
-        JsonNode saved = get(path);
+        JsonNode saved = agent.getJson(path);
         assertThat(
                         saved.propertyStream()
                                 .filter(field ->
@@ -327,19 +329,20 @@ final class UiAclIT {
     void reportsConflictAndKeepsOtherFieldsWhenPolicyChangesDuringEdit() throws Exception {
         String policy = "{\"Name\": \"shared\", \"Description\": \"%s\", \"Rules\": \"%s\"}";
         String id =
-                put("/v1/acl/policy", policy.formatted("original", "# original"))
+                agent.putJson("/v1/acl/policy", policy.formatted("original", "# original"))
                         .path("ID")
                         .asText();
         open(MANAGEMENT_TOKEN, "#/acls/policies/" + id);
         browser.fill("[name=rules]", "# mine");
 
-        put("/v1/acl/policy/" + id, policy.formatted("theirs", "# theirs"));
+        agent.putJson("/v1/acl/policy/" + id, policy.formatted("theirs", "# theirs"));
         browser.click("button", "Save");
         browser.awaitText("[role=alert]", "Rules: # theirs");
-        assertThat(get("/v1/acl/policy/" + id).path("Rules").asText()).isEqualTo("# theirs");
+        assertThat(agent.getJson("/v1/acl/policy/" + id).path("Rules").asText())
+                .isEqualTo("# theirs");
         save("Saved");
 
-        assertThat(get("/v1/acl/policy/" + id).toString())
+        assertThat(agent.getJson("/v1/acl/policy/" + id).toString())
                 .contains("\"Rules\":\"# mine\"", "\"Description\":\"theirs\"");
     }
 
@@ -411,17 +414,5 @@ final class UiAclIT {
         browser.click("button", "Delete " + kind);
         browser.click("dialog button", "Delete " + kind);
         browser.awaitText("h1", "Access control");
-    }
-
-    private static JsonNode get(String path) throws Exception {
-        var response = agent.client().get(path, TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
-        return Json.tree(response.body());
-    }
-
-    private static JsonNode put(String path, String body) throws Exception {
-        var response = agent.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
-        return response.body().length == 0 ? Json.mapper().nullNode() : Json.tree(response.body());
     }
 }

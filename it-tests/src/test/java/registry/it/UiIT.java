@@ -42,7 +42,7 @@ final class UiIT {
     static void start(@TempDir Path profile) throws Exception {
         Browser.assumeInstalled();
         agent = AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
-        put("/v1/agent/service/register", "{\"Name\": \"steady\"}");
+        agent.put("/v1/agent/service/register", "{\"Name\": \"steady\"}");
         browser = new Browser(profile);
     }
 
@@ -77,7 +77,7 @@ final class UiIT {
                 });
         backend.start();
         String address = "http://127.0.0.1:" + backend.getAddress().getPort() + "/";
-        put(
+        agent.put(
                 "/v1/agent/service/register",
                 """
                 {"Name": "shop", "ID": "shop-1", "Check": {"Name": "HTTP", "Status": "passing", "HTTP": "%s", "Interval": "1s"}}
@@ -100,7 +100,7 @@ final class UiIT {
         browser.press("Enter");
         browser.awaitText("h1", "n1");
         browser.awaitText("td.output", "disk is full");
-        put("/v1/agent/service/deregister/shop-1", "");
+        agent.put("/v1/agent/service/deregister/shop-1", "");
         backend.stop(0);
         browser.press("g", "o");
         browser.awaitText("h1", "Cluster is healthy");
@@ -134,7 +134,8 @@ final class UiIT {
         browser.press("Enter");
         browser.awaitTrue("document.querySelector('button.primary').disabled");
         browser.awaitText(".copyable", "-flags=7");
-        assertThat(get("/v1/kv/config?recurse")).contains("\"Flags\":7", base64("1009ä"));
+        assertThat(agent.get("/v1/kv/config?recurse").text())
+                .contains("\"Flags\":7", base64("1009ä"));
         browser.awaitText(".field-hint", "6 bytes");
         browser.click("button", "Delete key");
         browser.click("dialog button", "Delete key");
@@ -144,7 +145,7 @@ final class UiIT {
     @Test
     void keepsFlagsAndLineEndingsWhenSavingKey() throws Exception {
         String flags = Long.toUnsignedString(-3);
-        put("/v1/kv/exact?flags=" + flags, "a\r\nb\r\n");
+        agent.put("/v1/kv/exact?flags=" + flags, "a\r\nb\r\n");
         open("#/key/exact");
         browser.awaitTrue("document.querySelector('textarea')?.value.startsWith('a')");
         browser.tabTo("textarea");
@@ -153,7 +154,8 @@ final class UiIT {
         browser.press("Enter");
         browser.awaitTrue("document.querySelector('button.primary').disabled");
 
-        assertThat(get("/v1/kv/exact")).contains("\"Flags\":" + flags, base64("a\r\nb\r\nc"));
+        assertThat(agent.get("/v1/kv/exact").text())
+                .contains("\"Flags\":" + flags, base64("a\r\nb\r\nc"));
         send("DELETE", "/v1/kv/exact", "");
     }
 
@@ -279,7 +281,7 @@ final class UiIT {
         browser.click("dialog button", "Delete prefix");
 
         browser.awaitText("h1", "Key/Value");
-        assertThat(get("/v1/kv/old?keys")).isEqualToIgnoringWhitespace("[\"older\"]");
+        assertThat(agent.get("/v1/kv/old?keys").text()).isEqualToIgnoringWhitespace("[\"older\"]");
     }
 
     @Test
@@ -311,9 +313,9 @@ final class UiIT {
      */
     @Test
     void toleratesMalformedHaproxyReports() throws Exception {
-        put("/v1/kv/registry-haproxy/bad/text", "no json");
-        put("/v1/kv/registry-haproxy/bad/null", "null");
-        put(
+        agent.put("/v1/kv/registry-haproxy/bad/text", "no json");
+        agent.put("/v1/kv/registry-haproxy/bad/null", "null");
+        agent.put(
                 "/v1/kv/registry-haproxy/bad/types",
                 """
                 {"node": {}, "reportedAt": "x", "services": [null, {"service": "steady", "failedPercent": "1", "differences": 7}], "expiringCertificates": [1]}
@@ -322,7 +324,7 @@ final class UiIT {
                 send("PUT", "/v1/session/create", "")
                         .body()
                         .replaceAll("(?s).*\"ID\": *\"([^\"]+).*", "$1");
-        put(
+        agent.put(
                 "/v1/kv/registry-haproxy/lb1/x?acquire=" + session,
                 """
                 {"node": "lb1", "inSync": true, "statsPage": "http://lb1/stats", "services": [{"service": "steady", "instances": 1, "up": 1}]}
@@ -341,16 +343,16 @@ final class UiIT {
     @Test
     void rendersNamesAndOutputsAsText() throws Exception {
         String markup = "<img src=x onerror=alert(1)><script>alert(2)</script>\u202e";
-        put(
+        agent.put(
                 "/v1/agent/service/register",
                 """
                 {"Name": "MARKUP", "ID": "../../agent/leave", "Tags": ["MARKUP"], "Check": {"Name": "MARKUP", "TTL": "1h", "Status": "passing", "Notes": "MARKUP"}}
                 """
                         .replace("MARKUP", markup));
-        put(
+        agent.put(
                 "/v1/agent/check/update/service:..%2F..%2Fagent%2Fleave",
                 "{\"Status\": \"critical\", \"Output\": \"" + markup + "x".repeat(3000) + "\"}");
-        put(
+        agent.put(
                 "/v1/txn",
                 """
                 [{"KV": {"Verb": "set", "Key": "../agent/leave", "Value": "eA=="}}]
@@ -369,13 +371,13 @@ final class UiIT {
                         browser.value("document.querySelectorAll('main img, main script').length")
                                 .asInt())
                 .isZero();
-        put("/v1/agent/service/deregister/..%2F..%2Fagent%2Fleave", "");
-        put(
+        agent.put("/v1/agent/service/deregister/..%2F..%2Fagent%2Fleave", "");
+        agent.put(
                 "/v1/txn",
                 """
                 [{"KV": {"Verb": "delete", "Key": "../agent/leave"}}]
                 """);
-        assertThat(get("/v1/status/leader")).isNotEqualTo("\"\"");
+        assertThat(agent.get("/v1/status/leader").text()).isNotEqualTo("\"\"");
     }
 
     @Test
@@ -396,7 +398,7 @@ final class UiIT {
     @ParameterizedTest
     @ValueSource(strings = {Browser.REBOUND, Browser.REBOUND_PRIVATE})
     void rebindingPageCanNeitherReadNorWrite(String host) throws Exception {
-        put("/v1/kv/secret", "hunter2");
+        agent.put("/v1/kv/secret", "hunter2");
         assertRebindingFails(host, agent);
     }
 
@@ -487,11 +489,11 @@ final class UiIT {
      * Registers services on a node that has no agent, so that anti-entropy does not remove them.
      */
     private static void registerExternal(String node, List<String> services) throws Exception {
-        put(
+        agent.put(
                 "/v1/catalog/register",
                 "{\"Node\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(node));
         for (List<String> batch : services.stream().gather(Gatherers.windowFixed(60)).toList()) {
-            put(
+            agent.put(
                     "/v1/txn",
                     batch.stream()
                             .map(service ->
@@ -502,7 +504,7 @@ final class UiIT {
     }
 
     private static void setNodeStatus(String node, String status) throws Exception {
-        put(
+        agent.put(
                 "/v1/catalog/register",
                 """
                 {"Node": "%s", "Address": "10.0.0.1", "Check": {"CheckID": "serfHealth", "Name": "Serf", "Status": "%s"}}
@@ -512,7 +514,7 @@ final class UiIT {
 
     /** Removes a node, and dismisses the resulting problem if the node had services. */
     private static void deregister(String node) throws Exception {
-        put("/v1/catalog/deregister", "{\"Node\": \"%s\"}".formatted(node));
+        agent.put("/v1/catalog/deregister", "{\"Node\": \"%s\"}".formatted(node));
         assertThat(send("PUT", "/v1/health/dismiss/node:" + node, "").statusCode()).isIn(200, 404);
     }
 
@@ -524,26 +526,17 @@ final class UiIT {
         return Base64.getEncoder().encodeToString(text.getBytes(UTF_8));
     }
 
-    private static void put(String path, String body) throws IOException, InterruptedException {
-        HttpResponse<String> response = send("PUT", path, body);
-        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
-    }
-
     /**
      * Writes a key with its flags set to 7. The method uses a transaction, so that the key does not
      * have to be valid in a URL path.
      */
     private static void putKey(String key, String value) throws Exception {
-        put(
+        agent.put(
                 "/v1/txn",
                 """
                 [{"KV": {"Verb": "set", "Key": "%s", "Value": "%s", "Flags": 7}}]
                 """
                         .formatted(key, base64(value)));
-    }
-
-    private static String get(String path) throws IOException, InterruptedException {
-        return send("GET", path, "").body();
     }
 
     private static HttpResponse<String> send(String method, String path, String body)

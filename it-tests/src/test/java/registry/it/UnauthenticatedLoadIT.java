@@ -361,7 +361,7 @@ final class UnauthenticatedLoadIT {
         byte[] value = new byte[100_000];
         String name = agent.http();
         time(name, () -> agent.client().put("/v1/kv/good", value, TIMEOUT).text());
-        time(name, () -> agent.client().get("/v1/kv/good?raw", TIMEOUT).status());
+        time(name, () -> agent.get("/v1/kv/good?raw").status());
         String service = "{\"Name\": \"good\"}";
         time(
                 name,

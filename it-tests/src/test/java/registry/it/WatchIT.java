@@ -1,16 +1,15 @@
 package registry.it;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -26,7 +25,6 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 @ExtendWith(SharedAgentExtension.class)
 final class WatchIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final AgentProcess agent;
@@ -43,7 +41,7 @@ final class WatchIT {
         for (Process process : running) {
             process.destroyForcibly().waitFor();
         }
-        agent.client().send("DELETE", "/v1/kv/watched?recurse", new byte[0], TIMEOUT);
+        agent.send("DELETE", "/v1/kv/watched?recurse", "");
     }
 
     @ParameterizedTest
@@ -86,7 +84,7 @@ final class WatchIT {
     @Test
     void exitsWhenHandlerFails() throws Exception {
         Process watch = watch("-type=keyprefix", "-prefix=watched/", script("exit 9").toString());
-        assertThat(watch.waitFor(TIMEOUT.toSeconds(), SECONDS)).isTrue();
+        assertThat(watch.waitFor(WAIT_TIMEOUT.toSeconds(), SECONDS)).isTrue();
         assertThat(watch.exitValue()).isEqualTo(1);
         assertThat(log()).contains("Error executing handler: exit status 9");
     }
@@ -129,11 +127,7 @@ final class WatchIT {
     }
 
     private void put(String value) throws Exception {
-        assertThat(
-                        agent.client()
-                                .put("/v1/kv/watched/key", value.getBytes(UTF_8), TIMEOUT)
-                                .status())
-                .isEqualTo(200);
+        assertThat(agent.send("PUT", "/v1/kv/watched/key", value).status()).isEqualTo(200);
     }
 
     private Path script(String body) throws IOException {

@@ -153,16 +153,15 @@ final class AccessControlIT {
                     server.agent().reconfigure("acl", aclConfig("warn"));
                     restart(cluster, List.of(server), failureChecker);
                 }
-                put(nodes.getFirst(), "/v1/acl/policy", WORKER_POLICY);
+                nodes.getFirst().put("/v1/acl/policy", WORKER_POLICY);
                 String token =
                         "{\"SecretID\": \"%s\", \"Policies\": [{\"Name\": \"worker\"}]}"
                                 .formatted(WORKER_TOKEN);
-                assertThat(put(nodes.getFirst(), "/v1/acl/token", token)).contains(WORKER_TOKEN);
+                assertThat(nodes.getFirst().put("/v1/acl/token", token)).contains(WORKER_TOKEN);
                 for (Node node : nodes) {
                     // The agent uses this token for services that are defined in configuration
                     // files and have no token of their own.
-                    put(
-                            node,
+                    node.put(
                             "/v1/agent/token/config_file_service_registration",
                             "{\"Token\": \"%s\"}".formatted(WORKER_TOKEN));
                 }
@@ -213,11 +212,5 @@ final class AccessControlIT {
         cluster.awaitMembers(cluster.nodes().size() - 1);
         await().until(() -> failureChecker.failedNodes().isEmpty());
         activeFaults.clear();
-    }
-
-    private static String put(Node node, String path, String body) throws Exception {
-        var response = node.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
-        assertThat(response.status()).as(path + ": " + response.text()).isEqualTo(200);
-        return response.text();
     }
 }

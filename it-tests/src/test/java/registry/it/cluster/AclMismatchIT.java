@@ -1,15 +1,12 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
@@ -17,7 +14,6 @@ import registry.it.NodeLogs;
 /** Changes the ACL settings of one server at a time. With two servers, every vote is needed. */
 @ExtendWith(NodeLogs.class)
 final class AclMismatchIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String SUMMARY = "/v1/health/summary";
     private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";
     private static final String BOOTSTRAP = "{\"BootstrapSecret\": \"" + ROOT + "\"}";
@@ -30,12 +26,12 @@ final class AclMismatchIT {
             restart(cluster, s1, true, "allow");
             elect(cluster, s1, "");
             awaitSummary(s1, "", "ACLs are disabled on s2");
-            assertThat(send(s1, "", "PUT", "/v1/acl/bootstrap", BOOTSTRAP))
+            assertThat(s1.sendAs("", "PUT", "/v1/acl/bootstrap", BOOTSTRAP).text())
                     .contains("ACLs are disabled on s2");
 
             restart(cluster, s2, true, "deny");
             await().until(
-                            () -> send(s1, "", "PUT", "/v1/acl/bootstrap", BOOTSTRAP),
+                            () -> s1.sendAs("", "PUT", "/v1/acl/bootstrap", BOOTSTRAP).text(),
                             text -> text.contains(ROOT));
             awaitSummary(s1, ROOT, "default_policy is allow on s1; default_policy is deny on s2");
 
@@ -47,12 +43,13 @@ final class AclMismatchIT {
             assertThat(s2.agent().log())
                     .contains("different ACL settings: server=s1 acl=disabled local_acl=deny");
             // An anonymous client must not learn which server is unprotected.
-            assertThat(send(s2, "", "GET", SUMMARY, "")).doesNotContain("disabled");
-            assertThat(send(s2, "", "PUT", "/v1/acl/bootstrap", "")).contains("no longer allowed");
+            assertThat(s2.sendAs("", "GET", SUMMARY, "").text()).doesNotContain("disabled");
+            assertThat(s2.sendAs("", "PUT", "/v1/acl/bootstrap", "").text())
+                    .contains("no longer allowed");
 
             restart(cluster, s2, false, "allow");
             await().untilAsserted(() ->
-                    assertThat(send(s1, "", "GET", SUMMARY, ""))
+                    assertThat(s1.sendAs("", "GET", SUMMARY, "").text())
                             .contains("\"HealthyServers\":2")
                             .doesNotContain("acl_mismatch"));
         }
@@ -69,21 +66,14 @@ final class AclMismatchIT {
         await().until(() -> {
             Node leader = cluster.awaitLeader();
             if (leader != server) {
-                send(leader, token, "POST", "/v1/operator/raft/transfer-leader", "");
+                leader.sendAs(token, "POST", "/v1/operator/raft/transfer-leader", "").text();
             }
             return leader == server;
         });
     }
 
     private static void awaitSummary(Node server, String token, String text) {
-        await().untilAsserted(
-                        () -> assertThat(send(server, token, "GET", SUMMARY, "")).contains(text));
-    }
-
-    private static String send(Node server, String token, String method, String path, String body)
-            throws Exception {
-        try (var client = new RegistryClient(server.client().agent(), token)) {
-            return client.send(method, path, body.getBytes(UTF_8), TIMEOUT).text();
-        }
+        await().untilAsserted(() ->
+                assertThat(server.sendAs(token, "GET", SUMMARY, "").text()).contains(text));
     }
 }

@@ -1,15 +1,11 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -24,9 +20,6 @@ import registry.it.Node;
  * a client agent's API responses with Consul's.
  */
 final class ClientAgentIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final ObjectMapper JSON = new ObjectMapper();
-
     private static Cluster cluster;
     private static Node firstClient;
     private static Node secondClient;
@@ -40,28 +33,13 @@ final class ClientAgentIT {
         secondClient = cluster.node("c2");
     }
 
-    private static Response get(Node node, String path) throws Exception {
-        return node.client().get(path, TIMEOUT);
-    }
-
-    private static JsonNode getJson(Node node, String path) throws Exception {
-        Response response = get(node, path);
-        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
-        return JSON.readTree(response.body());
-    }
-
-    private static String put(Node node, String path, String body) throws Exception {
-        Response response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
-        return response.text().strip();
-    }
-
     @Test
     void eventsReachClients() throws Exception {
-        put(firstClient, "/v1/event/fire/deploy", "now");
-        await().until(() -> getJson(secondClient, "/v1/event/list?name=deploy").size() == 1);
+        firstClient.put("/v1/event/fire/deploy", "now");
+        await().until(() -> secondClient.getJson("/v1/event/list?name=deploy").size() == 1);
         assertThat(
-                        getJson(secondClient, "/v1/event/list?name=deploy")
+                        secondClient
+                                .getJson("/v1/event/list?name=deploy")
                                 .get(0)
                                 .get("Payload")
                                 .asText())
@@ -70,16 +48,16 @@ final class ClientAgentIT {
 
     @Test
     void savesAndRestoresSnapshotThroughClientAgent() throws Exception {
-        put(firstClient, "/v1/kv/saved", "before");
+        firstClient.put("/v1/kv/saved", "before");
         var saved = new ByteArrayOutputStream();
         assertThat(firstClient.client().download("/v1/snapshot", saved).status()).isEqualTo(200);
         Path file = Files.write(tempDir.resolve("state.snap"), saved.toByteArray());
         Launcher.Result inspected = firstClient.cli("snapshot", "inspect", file.toString());
         assertThat(inspected.exit()).as(inspected.all()).isZero();
-        put(firstClient, "/v1/kv/saved", "after");
+        firstClient.put("/v1/kv/saved", "after");
         Response restored = secondClient.client().upload("/v1/snapshot", file);
         assertThat(restored.status()).as(restored.text()).isEqualTo(200);
-        assertThat(get(firstClient, "/v1/kv/saved?raw&consistent").text()).isEqualTo("before");
+        assertThat(firstClient.get("/v1/kv/saved?raw&consistent").text()).isEqualTo("before");
     }
 
     /** Verifies that callers cannot mistake an unreachable cluster for an empty result. */
@@ -88,7 +66,7 @@ final class ClientAgentIT {
         try (Cluster unstartedCluster = Cluster.of(1).clients(1).prepare()) {
             Node client = unstartedCluster.node("c1");
             client.spawn();
-            await().ignoreExceptions().until(() -> get(client, "/v1/agent/self").status() == 200);
+            await().ignoreExceptions().until(() -> client.get("/v1/agent/self").status() == 200);
             for (String path :
                     List.of(
                             "/v1/kv/a",
@@ -98,15 +76,15 @@ final class ClientAgentIT {
                             "/v1/catalog/services",
                             "/v1/health/service/web?stale",
                             "/v1/health/state/any?consistent")) {
-                Response response = get(client, path);
+                Response response = client.get(path);
                 assertThat(response.status()).as(path).isEqualTo(500);
                 assertThat(response.text()).as(path).contains("No known Consul servers");
             }
-            assertThat(get(client, "/v1/status/leader").text()).isEqualTo("\"\"");
+            assertThat(client.get("/v1/status/leader").text()).isEqualTo("\"\"");
             unstartedCluster.node("s1").restart();
             await().until(() ->
-                    get(client, "/v1/catalog/nodes").status() == 200
-                            && getJson(client, "/v1/catalog/nodes").size() == 2);
+                    client.get("/v1/catalog/nodes").status() == 200
+                            && client.getJson("/v1/catalog/nodes").size() == 2);
         }
     }
 }

@@ -1,8 +1,8 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
@@ -19,7 +19,6 @@ import registry.it.NodeLogs;
 /** Tests the procedures for restarting a client agent in {@code docs/guides/maintenance.md}. */
 @ExtendWith(NodeLogs.class)
 final class ClientRestartIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration MAX_TOLERATED_DOWNTIME = Duration.ofSeconds(5);
 
     @Test
@@ -34,7 +33,7 @@ final class ClientRestartIT {
                 Cluster.of(1).clients(1).environment("REGISTRY_JAVA", java.toString()).start()) {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
-            put(client, "/v1/agent/service/register", "{\"Name\": \"web\"}");
+            client.put("/v1/agent/service/register", "{\"Name\": \"web\"}");
 
             // Simulate a package upgrade, which replaces the Java runtime and then sends SIGTERM.
             Files.delete(java);
@@ -67,7 +66,7 @@ final class ClientRestartIT {
         String expected = state(server);
         long stopped = System.nanoTime();
         client.agent().signal(signal);
-        client.agent().awaitExit(TIMEOUT);
+        client.agent().awaitExit(WAIT_TIMEOUT);
         assertThat(client.agent().log()).doesNotContain("graceful=true");
         client.restart();
         boolean inTime = System.nanoTime() - stopped < MAX_TOLERATED_DOWNTIME.toNanos();
@@ -81,10 +80,10 @@ final class ClientRestartIT {
     /** Waits until the service is passing, locks the key with a new session and returns its ID. */
     private static String acquireLock(Node client, Node server) throws Exception {
         await().until(() -> state(server).contains("serfHealth"));
-        String created = put(client, "/v1/session/create", "{\"LockDelay\": \"1ms\"}");
+        String created = client.put("/v1/session/create", "{\"LockDelay\": \"1ms\"}");
         String session = new ObjectMapper().readTree(created).get("ID").asText();
-        client.client().send("DELETE", "/v1/kv/lock", new byte[0], TIMEOUT);
-        await().until(() -> put(client, "/v1/kv/lock?acquire=" + session, "").contains("true"));
+        client.send("DELETE", "/v1/kv/lock", "");
+        await().until(() -> client.put("/v1/kv/lock?acquire=" + session, "").contains("true"));
         assertThat(state(server)).contains("\"Service\":\"web\"", session);
         return session;
     }
@@ -95,13 +94,7 @@ final class ClientRestartIT {
      * reverted.
      */
     private static String state(Node server) throws Exception {
-        return server.client().get("/v1/health/service/web?passing", TIMEOUT).text()
-                + server.client().get("/v1/kv/lock", TIMEOUT).text();
-    }
-
-    private static String put(Node node, String path, String body) throws Exception {
-        var response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
-        return response.text();
+        return server.get("/v1/health/service/web?passing").text()
+                + server.get("/v1/kv/lock").text();
     }
 }

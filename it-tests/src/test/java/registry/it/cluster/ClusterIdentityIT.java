@@ -1,6 +1,5 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -39,7 +38,6 @@ import registry.it.NodeLogs;
 @Execution(ExecutionMode.CONCURRENT)
 final class ClusterIdentityIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * How long a client agent's servers must be unreachable before the agent may switch to an
@@ -163,7 +161,7 @@ final class ClusterIdentityIT {
             eventually().untilAsserted(() -> assertAllUse(cluster.servers(), "newer"));
             assertThat(stale.agent().dataDir().resolve("raft/peers.json.rejected")).exists();
             eventually()
-                    .until(() -> JSON.readTree(get(stale, "/v1/status/peers").body()).size() == 4);
+                    .until(() -> JSON.readTree(stale.get("/v1/status/peers").body()).size() == 4);
             assertAllUse(List.of(clone), "newer");
             assertThat(clone.agent().dataDir()).isDirectoryContaining("glob:**/set-aside-*");
         }
@@ -471,7 +469,7 @@ final class ClusterIdentityIT {
                     List.of(second, cluster.prepareGuest("s3", cluster.addHost(), config));
             majority.forEach(Node::spawn);
             eventually()
-                    .until(() -> JSON.readTree(get(first, "/v1/status/peers").body()).size() == 3);
+                    .until(() -> JSON.readTree(first.get("/v1/status/peers").body()).size() == 3);
             assertThat(tryLock(first)).isTrue();
             first.kill();
             setClusterName(second, "majority");
@@ -526,10 +524,10 @@ final class ClusterIdentityIT {
             eventually().until(() -> webInstances(lost).size() == 3);
             for (Node client : List.of(configured, joined, stranded)) {
                 String session =
-                        JSON.readTree(put(client, "/v1/session/create", "").body())
+                        JSON.readTree(client.send("PUT", "/v1/session/create", "").body())
                                 .get("ID")
                                 .asText();
-                put(client, "/v1/kv/" + client.name() + "?acquire=" + session, "");
+                client.send("PUT", "/v1/kv/" + client.name() + "?acquire=" + session, "");
             }
             String snapshot = lost.agent().directory().resolve("backup.snap").toString();
             run(lost, "snapshot", "save", snapshot);
@@ -540,12 +538,12 @@ final class ClusterIdentityIT {
             awaitCluster(configured, "production", "");
             join(joined, rebuilt);
 
-            eventually().until(() -> !get(rebuilt, "/v1/kv/stranded").text().contains("Session"));
-            assertThat(get(rebuilt, "/v1/health/service/web?passing").text())
+            eventually().until(() -> !rebuilt.get("/v1/kv/stranded").text().contains("Session"));
+            assertThat(rebuilt.get("/v1/health/service/web?passing").text())
                     .contains("configured", "joined")
                     .doesNotContain("stranded");
             for (Node client : List.of(configured, joined)) {
-                assertThat(get(client, "/v1/kv/" + client.name()).text()).contains("Session");
+                assertThat(client.get("/v1/kv/" + client.name()).text()).contains("Session");
             }
         }
     }
@@ -614,7 +612,7 @@ final class ClusterIdentityIT {
     }
 
     private static void setClusterName(Node agent, String clusterName) {
-        eventually().until(() -> put(agent, "/v1/kv/cluster", clusterName).isOk());
+        eventually().until(() -> agent.send("PUT", "/v1/kv/cluster", clusterName).isOk());
     }
 
     /**
@@ -627,7 +625,7 @@ final class ClusterIdentityIT {
 
     private static String clusterOf(Node agent, String consistency) throws InterruptedException {
         try {
-            Response response = get(agent, "/v1/kv/cluster?raw&" + consistency);
+            Response response = agent.get("/v1/kv/cluster?raw&" + consistency);
             return response.status() >= 500 ? NO_CLUSTER : response.text();
         } catch (IOException notRunning) {
             return NO_CLUSTER;
@@ -683,14 +681,15 @@ final class ClusterIdentityIT {
      * lock was acquired.
      */
     private static boolean tryLock(Node agent) throws Exception {
-        Response created = put(agent, "/v1/session/create", "{\"NodeChecks\": []}");
+        Response created = agent.send("PUT", "/v1/session/create", "{\"NodeChecks\": []}");
         assertThat(created.status()).as(created.text()).isEqualTo(200);
         String session = JSON.readTree(created.body()).get("ID").asText();
-        return JSON.readTree(put(agent, "/v1/kv/lock?acquire=" + session, "").body()).asBoolean();
+        return JSON.readTree(agent.send("PUT", "/v1/kv/lock?acquire=" + session, "").body())
+                .asBoolean();
     }
 
     private static List<String> aliveMembers(Node agent) throws Exception {
-        return JSON.readTree(get(agent, "/v1/agent/members").body())
+        return JSON.readTree(agent.get("/v1/agent/members").body())
                 .valueStream()
                 .filter(member -> member.get("Status").asInt() == 1)
                 .map(member -> member.get("Name").asText())
@@ -698,7 +697,7 @@ final class ClusterIdentityIT {
     }
 
     private static List<JsonNode> webInstances(Node agent) throws Exception {
-        return JSON.readTree(get(agent, "/v1/catalog/service/web").body()).valueStream().toList();
+        return JSON.readTree(agent.get("/v1/catalog/service/web").body()).valueStream().toList();
     }
 
     private static void join(Node agent, Node target) {
@@ -708,15 +707,6 @@ final class ClusterIdentityIT {
     private static void run(Node agent, String... command) {
         Launcher.Result result = agent.cli(command);
         assertThat(result.exit()).as(result.all()).isZero();
-    }
-
-    private static Response get(Node agent, String path) throws IOException, InterruptedException {
-        return agent.client().get(path, REQUEST_TIMEOUT);
-    }
-
-    private static Response put(Node agent, String path, String body)
-            throws IOException, InterruptedException {
-        return agent.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
     }
 
     private static ConditionFactory eventually() {

@@ -1,6 +1,5 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -31,7 +30,6 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class DatacenterFaultsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(100);
 
     /** The period over which the WAN traffic of idle servers is measured. */
@@ -107,7 +105,7 @@ final class DatacenterFaultsIT {
 
     private static Response send(Node from, String method, String path, String body)
             throws IOException, InterruptedException {
-        return from.client().send(method, path, body.getBytes(UTF_8), TIMEOUT);
+        return from.send(method, path, body);
     }
 
     private static void assertAllSucceeded(
@@ -123,11 +121,7 @@ final class DatacenterFaultsIT {
         return await().ignoreExceptions()
                 .until(
                         () -> {
-                            String leader =
-                                    servers.getFirst()
-                                            .client()
-                                            .get("/v1/status/leader", TIMEOUT)
-                                            .text();
+                            String leader = servers.getFirst().get("/v1/status/leader").text();
                             return servers.stream()
                                     .filter(node -> leader.contains('"' + node.address() + ':'))
                                     .findFirst()

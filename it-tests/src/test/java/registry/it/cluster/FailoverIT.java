@@ -15,7 +15,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
-import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Node;
@@ -258,7 +257,7 @@ final class FailoverIT {
      */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
         await().untilAsserted(() -> {
-            JsonNode autopilot = getJson(client, "/v1/operator/autopilot/state");
+            JsonNode autopilot = client.getJson("/v1/operator/autopilot/state");
             String leader =
                     autopilot
                             .path("Servers")
@@ -270,17 +269,10 @@ final class FailoverIT {
                     .extracting(server -> server.path("Name").asText())
                     .containsExactly(killedLeader.name());
             String history = "/v1/health/history?check=_leader_election";
-            assertThat(getJson(client, history + "&elections").findValuesAsText("Node"))
+            assertThat(client.getJson(history + "&elections").findValuesAsText("Node"))
                     .filteredOn(node -> !node.isEmpty())
                     .startsWith(leader);
-            assertThat(getJson(client, history)).isEmpty();
+            assertThat(client.getJson(history)).isEmpty();
         });
-    }
-
-    private static JsonNode getJson(Node node, String path)
-            throws IOException, InterruptedException {
-        Response response = node.client().get(path, REQUEST_TIMEOUT);
-        assertThat(response.isOk()).as(response.text()).isTrue();
-        return Json.tree(response.body());
     }
 }

@@ -84,8 +84,7 @@ final class FullHeapIT {
             await().ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> {
                         for (Node server : cluster.servers()) {
-                            String keys =
-                                    server.client().get("/v1/kv/fill/?keys&stale", TIMEOUT).text();
+                            String keys = server.get("/v1/kv/fill/?keys&stale").text();
                             assertThat(JSON.readValue(keys, String[].class))
                                     .containsAll(acceptedKeys);
                         }
@@ -128,7 +127,7 @@ final class FullHeapIT {
                             update);
                 }
             }
-            var results = JSON.readTree(agent.client().get("/v1/agent/checks", TIMEOUT).body());
+            var results = JSON.readTree(agent.get("/v1/agent/checks").body());
             assertThat(results.findValuesAsText("Status")).containsOnly("passing");
             assertThat(results.findValuesAsText("Output"))
                     .anyMatch(output -> output.length() > 4_000)
@@ -136,14 +135,11 @@ final class FullHeapIT {
 
             agent.kill();
             agent.restart();
-            assertThat(
-                            JSON.readTree(agent.client().get("/v1/agent/services", TIMEOUT).body())
-                                    .fieldNames())
+            assertThat(JSON.readTree(agent.get("/v1/agent/services").body()).fieldNames())
                     .toIterable()
                     .containsExactlyInAnyOrderElementsOf(accepted);
             put(agent.client(), "/v1/agent/check/warn/service:s0:1", "");
-            await().until(() ->
-                    agent.client().get("/v1/health/checks/s0", TIMEOUT).text().contains("warning"));
+            await().until(() -> agent.get("/v1/health/checks/s0").text().contains("warning"));
             put(agent.client(), "/v1/agent/service/maintenance/s0?enable=true", "");
             put(agent.client(), "/v1/agent/service/deregister/s0", "");
             put(agent.client(), "/v1/agent/service/register", "{\"Name\": \"new\"}");

@@ -2,6 +2,7 @@ package registry.it.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -31,7 +32,6 @@ import registry.it.NodeLogs;
 @ExtendWith(NodeLogs.class)
 final class GossipIT {
     private static final String NEXT_KEY = "i0P+gFTkLPg0h53eNYjydg==";
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** The time after which an agent is marked as failed if its host refuses connections. */
     private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(10);
@@ -109,7 +109,7 @@ final class GossipIT {
     /** Returns the {@code serfHealth} checks by node name, using a stale read on the given node. */
     private static Map<String, JsonNode> serfHealthChecks(Node observer) throws Exception {
         var checks = new HashMap<String, JsonNode>();
-        var response = observer.client().get("/v1/health/state/any?stale", TIMEOUT);
+        var response = observer.get("/v1/health/state/any?stale");
         for (JsonNode check : JSON.readTree(response.body())) {
             if (check.path("CheckID").asText().equals("serfHealth")) {
                 checks.put(check.path("Node").asText(), check);
@@ -154,7 +154,7 @@ final class GossipIT {
 
         long stopped = System.nanoTime();
         restarted.agent().signal("TERM");
-        restarted.agent().awaitExit(TIMEOUT);
+        restarted.agent().awaitExit(WAIT_TIMEOUT);
         restarted.restart();
         boolean restartedInTime = System.nanoTime() - stopped < RESTART_GRACE_PERIOD.toNanos();
         long outageStart = System.nanoTime();
@@ -168,8 +168,7 @@ final class GossipIT {
         try {
             for (String session : sessions) {
                 for (Node node : cluster.nodes()) {
-                    assertThat(node.client().get("/v1/session/info/" + session, TIMEOUT).text())
-                            .contains(session);
+                    assertThat(node.get("/v1/session/info/" + session).text()).contains(session);
                 }
             }
             assertThat(serfHealthChecks(leader)).isEqualTo(before);
@@ -184,7 +183,7 @@ final class GossipIT {
     }
 
     private static String createSession(Node node) throws Exception {
-        var response = node.client().put("/v1/session/create", new byte[0], TIMEOUT);
+        var response = node.send("PUT", "/v1/session/create", "");
         return JSON.readTree(response.body()).path("ID").asText();
     }
 
@@ -249,8 +248,7 @@ final class GossipIT {
                         others(leaver), "c2", MembershipObservations.LEFT, startNanos);
         report("time until all members see a graceful leave, including CLI startup", elapsed);
         await().untilAsserted(() ->
-                assertThat(cliNode.client().get("/v1/catalog/nodes", TIMEOUT).text())
-                        .doesNotContain("\"c2\""));
+                assertThat(cliNode.get("/v1/catalog/nodes").text()).doesNotContain("\"c2\""));
         command.join();
 
         assertThat(cliNode.cli("members").out())

@@ -1,9 +1,9 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -26,7 +26,6 @@ import registry.it.NodeLogs;
 /** Verifies that check results reach the catalog while the disk of their agent hangs. */
 @ExtendWith(NodeLogs.class)
 final class HungDiskChecksIT {
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int OPEN_PORT = 9001;
     private static final int CLOSED_PORT = 9002;
@@ -62,7 +61,7 @@ final class HungDiskChecksIT {
             List<Future<?>> blockedWrites = new ArrayList<>();
             for (Node node : hung) {
                 blockedWrites.addAll(startDurableWrites(node));
-                put(node, "/v1/agent/check/fail/service:reported", "");
+                node.put("/v1/agent/check/fail/service:reported", "");
             }
             for (ServerSocketChannel listener : listeners) {
                 listener.close();
@@ -74,7 +73,7 @@ final class HungDiskChecksIT {
             // the catalog.
             transferLeadership(leader, observer);
             for (Node node : hung) {
-                put(node, "/v1/agent/check/pass/service:reported", "");
+                node.put("/v1/agent/check/pass/service:reported", "");
                 await().until(
                                 () -> statuses(observer, node).get("service:reported"),
                                 "passing"::equals);
@@ -85,12 +84,12 @@ final class HungDiskChecksIT {
                     .noneMatch(Future::isDone);
             hung.forEach(Node::resumeDisk);
             assertThat(blockedWrites)
-                    .allSatisfy(write -> assertThat(write).succeedsWithin(TIMEOUT));
+                    .allSatisfy(write -> assertThat(write).succeedsWithin(WAIT_TIMEOUT));
         }
     }
 
     private static void transferLeadership(Node from, Node to) throws Exception {
-        JsonNode self = JSON.readTree(to.client().get("/v1/agent/self", TIMEOUT).body());
+        JsonNode self = JSON.readTree(to.get("/v1/agent/self").body());
         String id = self.at("/Config/NodeID").asText();
         // A transfer fails if the target does not respond within the election timeout. The target
         // may also have become the leader through an election or an attempt that timed out.
@@ -121,8 +120,8 @@ final class HungDiskChecksIT {
                 inBackground(() -> register(node, "redefined", tcpCheck(node, CLOSED_PORT))),
                 inBackground(() -> register(node, "expiring", "\"TTL\": \"1s\"")),
                 inBackground(
-                        () -> put(node, "/v1/agent/service/maintenance/redefined?enable=true", "")),
-                inBackground(() -> node.client().put("/v1/snapshot", new byte[1], TIMEOUT)));
+                        () -> node.put("/v1/agent/service/maintenance/redefined?enable=true", "")),
+                inBackground(() -> node.client().put("/v1/snapshot", new byte[1], WAIT_TIMEOUT)));
     }
 
     private interface Request {
@@ -145,12 +144,7 @@ final class HungDiskChecksIT {
 
     private static void register(Node node, String service, String checkFields) throws Exception {
         String body = "{\"Name\": \"%s\", \"Check\": {%s}}".formatted(service, checkFields);
-        put(node, "/v1/agent/service/register", body);
-    }
-
-    private static void put(Node node, String path, String body) throws Exception {
-        var response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
+        node.put("/v1/agent/service/register", body);
     }
 
     private static void awaitStatusOfAllChecks(Node observer, List<Node> nodes, String status) {
@@ -167,7 +161,7 @@ final class HungDiskChecksIT {
     /** Returns the status of each service check of a node in the catalog, by check ID. */
     private static Map<String, String> statuses(Node observer, Node node)
             throws IOException, InterruptedException {
-        var response = observer.client().get("/v1/health/node/" + node.name() + "?stale", TIMEOUT);
+        var response = observer.get("/v1/health/node/" + node.name() + "?stale");
         Map<String, String> statuses = new TreeMap<>();
         for (JsonNode check : JSON.readTree(response.body())) {
             statuses.put(check.get("CheckID").asText(), check.get("Status").asText());

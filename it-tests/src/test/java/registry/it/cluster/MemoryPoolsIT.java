@@ -34,7 +34,6 @@ import registry.it.NodeLogs;
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class MemoryPoolsIT {
-
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
     private static final Duration HOLD_TIME = Duration.ofSeconds(Long.getLong("memory.seconds", 6));
     private static final String ROUNDS = System.getProperty("memory.only", ".*");
@@ -63,11 +62,11 @@ final class MemoryPoolsIT {
 
     @Test
     void survivesEachPoolAndAllPoolsBeingFilled() throws Exception {
-        put(leader, "/v1/kv/probe", new byte[1]);
-        put(leader, "/v1/kv/small", new byte[23 << 10]);
-        put(leader, "/v1/kv/large", LARGE_VALUE);
+        leader.put("/v1/kv/probe", new byte[1]);
+        leader.put("/v1/kv/small", new byte[23 << 10]);
+        leader.put("/v1/kv/large", LARGE_VALUE);
         for (int n = 0; n < 30; n++) {
-            put(leader, "/v1/kv/tree/" + n, LARGE_VALUE);
+            leader.put("/v1/kv/tree/" + n, LARGE_VALUE);
         }
         for (Node agent : cluster.nodes()) {
             register(agent, "probe", List.of(Map.of("TTL", "24h")));
@@ -125,7 +124,7 @@ final class MemoryPoolsIT {
         await(round)
                 .failFast(this::assertNoAgentHasExited)
                 .untilAsserted(() -> {
-                    put(target, "/v1/kv/written", LARGE_VALUE);
+                    target.put("/v1/kv/written", LARGE_VALUE);
                     get(target, "/v1/kv/large");
                     get(target, "/v1/kv/probe?stale&index=999999999&wait=1ms");
                 });
@@ -142,8 +141,8 @@ final class MemoryPoolsIT {
         // The client agent's result travels through the leader's RPC port.
         for (Node agent : List.of(leader, client)) {
             String output = UUID.randomUUID().toString();
-            put(agent, "/v1/agent/check/fail/service:probe", new byte[0]);
-            put(agent, "/v1/agent/check/pass/service:probe?note=" + output, new byte[0]);
+            agent.put("/v1/agent/check/fail/service:probe", new byte[0]);
+            agent.put("/v1/agent/check/pass/service:probe?note=" + output, new byte[0]);
             Node follower =
                     cluster.servers().stream()
                             .filter(node -> node != leader)
@@ -166,17 +165,12 @@ final class MemoryPoolsIT {
     }
 
     private static void register(Node agent, String name, List<?> checks) throws Exception {
-
         byte[] service = Json.write(Map.of("Name", name, "Checks", checks));
-        put(agent, "/v1/agent/service/register", service);
-    }
-
-    private static void put(Node agent, String path, byte[] body) throws Exception {
-        assertOk(agent.client().put(path, body, TIMEOUT));
+        agent.put("/v1/agent/service/register", service);
     }
 
     private static String get(Node agent, String path) throws Exception {
-        return assertOk(agent.client().get(path, TIMEOUT));
+        return assertOk(agent.get(path));
     }
 
     private static String assertOk(RegistryClient.Response response) {

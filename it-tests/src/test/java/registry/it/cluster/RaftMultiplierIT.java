@@ -46,11 +46,11 @@ final class RaftMultiplierIT {
             cluster.isolate(leader);
             await().pollInterval(Duration.ofMillis(10))
                     .until(() -> {
-                        String known = get(follower, "/v1/status/leader").asText();
+                        String known = Json.tree(follower.get("/v1/status/leader").body()).asText();
                         return !known.isEmpty() && !known.startsWith(leader.address() + ":");
                     });
             await().pollDelay(Duration.ofSeconds(1)).until(() -> true);
-            assertThat(leader.client().get("/v1/kv/key", TIMEOUT).status())
+            assertThat(leader.get("/v1/kv/key").status())
                     .as("a default read, a second after the successor's election")
                     .isEqualTo(500);
             assertThat(follower.client().put("/v1/kv/key", new byte[2], TIMEOUT).isOk()).isTrue();
@@ -58,11 +58,7 @@ final class RaftMultiplierIT {
     }
 
     private static boolean hasThreeHealthyVoters(Node leader) throws Exception {
-        JsonNode health = get(leader, "/v1/operator/autopilot/health");
+        JsonNode health = Json.tree(leader.get("/v1/operator/autopilot/health").body());
         return health.path("Healthy").asBoolean() && health.path("FailureTolerance").asInt() == 1;
-    }
-
-    private static JsonNode get(Node node, String path) throws Exception {
-        return Json.tree(node.client().get(path, TIMEOUT).body());
     }
 }

@@ -1,11 +1,10 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executors;
@@ -13,7 +12,6 @@ import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
@@ -24,9 +22,6 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class ReconciliationIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final ObjectMapper JSON = new ObjectMapper();
-
     private Cluster cluster;
     private Node c1;
     private Node c2;
@@ -36,17 +31,6 @@ final class ReconciliationIT {
         cluster = SharedCluster.healthy();
         c1 = cluster.node("c1");
         c2 = cluster.node("c2");
-    }
-
-    private static JsonNode getJson(Node node, String path) throws Exception {
-        Response response = node.client().get(path, TIMEOUT);
-        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
-        return JSON.readTree(response.body());
-    }
-
-    private static void put(Node node, String path, String body) throws Exception {
-        Response response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
     }
 
     private static long millisUntil(Duration timeout, ThrowingRunnable assertion) {
@@ -61,18 +45,17 @@ final class ReconciliationIT {
 
     @Test
     void agentRestoresEntriesDeregisteredThroughCatalog() throws Exception {
-        put(
-                c1,
+        c1.put(
                 "/v1/agent/service/register",
                 "{\"Name\":\"kept\",\"Check\":{\"CheckID\":\"kept-ttl\",\"TTL\":\"600s\",\"Status\":\"passing\"}}");
-        millisUntil(TIMEOUT, this::assertFullyRegistered);
+        millisUntil(WAIT_TIMEOUT, this::assertFullyRegistered);
         for (String deregistration :
                 List.of(
                         "{\"Node\":\"c1\",\"ServiceID\":\"kept\"}",
                         "{\"Node\":\"c1\",\"CheckID\":\"kept-ttl\"}",
                         "{\"Node\":\"c1\",\"CheckID\":\"serfHealth\"}",
                         "{\"Node\":\"c1\"}")) {
-            put(c2, "/v1/catalog/deregister", deregistration);
+            c2.put("/v1/catalog/deregister", deregistration);
             // The agent restores the entry quickly because it watches its own node in the catalog.
             // Otherwise, the next full sync would restore it, up to five minutes later.
             long restoreMillis = millisUntil(Duration.ofSeconds(30), this::assertFullyRegistered);
@@ -80,11 +63,11 @@ final class ReconciliationIT {
                     "%s deregistered through the catalog API: restored after %d ms%n",
                     deregistration, restoreMillis);
         }
-        put(c1, "/v1/agent/service/deregister/kept", "");
+        c1.put("/v1/agent/service/deregister/kept", "");
     }
 
     private void assertFullyRegistered() throws Exception {
-        JsonNode passing = getJson(c2, "/v1/health/service/kept?passing");
+        JsonNode passing = c2.getJson("/v1/health/service/kept?passing");
         assertThat(passing).hasSize(1);
         assertThat(passing.get(0).get("Checks")).hasSize(2);
     }
@@ -104,7 +87,7 @@ final class ReconciliationIT {
                 millisUntil(
                         Duration.ofSeconds(60),
                         () ->
-                                assertThat(getJson(c2, "/v1/catalog/service/sworn"))
+                                assertThat(c2.getJson("/v1/catalog/service/sworn"))
                                         .extracting(row ->
                                                 row.get("Node").asText()
                                                         + " "
@@ -119,8 +102,8 @@ final class ReconciliationIT {
                         + "the agents were ready%n",
                 restoreMillis);
         for (Node node : cluster.clients()) {
-            put(node, "/v1/agent/service/deregister/sworn-1", "");
-            put(node, "/v1/agent/service/deregister/sworn-2", "");
+            node.put("/v1/agent/service/deregister/sworn-1", "");
+            node.put("/v1/agent/service/deregister/sworn-2", "");
         }
     }
 
@@ -129,10 +112,10 @@ final class ReconciliationIT {
         try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
             var other =
                     executor.submit(() -> {
-                        put(c2, "/v1/agent/service/register", body);
+                        c2.put("/v1/agent/service/register", body);
                         return true;
                     });
-            put(c1, "/v1/agent/service/register", body);
+            c1.put("/v1/agent/service/register", body);
             assertThat(other.get()).isTrue();
         }
     }

@@ -3,6 +3,7 @@ package registry.it.docs;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -32,7 +33,6 @@ import registry.it.Ports;
 
 /** Tests the shipped alerting rules and Grafana dashboard with a real Prometheus. */
 final class MonitoringIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
     private static final Path RULES =
             Launcher.home().resolve("etc/prometheus-alerts.yaml").toAbsolutePath();
     private static final Path DASHBOARD = Launcher.home().resolve("etc/grafana-dashboard.json");
@@ -86,20 +86,13 @@ final class MonitoringIT {
             first.awaitReady();
             second.awaitReady();
             String service = "{\"Name\":\"web\",\"Port\":%d}".formatted(first.httpPort());
-            assertThat(
-                            first.client()
-                                    .put(
-                                            "/v1/agent/service/register",
-                                            service.getBytes(UTF_8),
-                                            TIMEOUT)
-                                    .isOk())
-                    .isTrue();
+            assertThat(first.send("PUT", "/v1/agent/service/register", service).isOk()).isTrue();
 
             Set<String> pending = queries();
             await().pollInterval(Duration.ofMillis(250))
                     .ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> {
-                        first.client().put("/v1/kv/load", new byte[1], TIMEOUT);
+                        first.client().put("/v1/kv/load", new byte[1], WAIT_TIMEOUT);
                         Launcher.run(
                                 List.of(
                                         "dig",
@@ -125,10 +118,9 @@ final class MonitoringIT {
                 }
             });
             for (AgentProcess agent : List.of(first, second)) {
-                assertEachMetricHasHelp(
-                        agent.client().get("/v1/agent/metrics?format=prometheus", TIMEOUT).text());
+                assertEachMetricHasHelp(agent.get("/v1/agent/metrics?format=prometheus").text());
             }
-            assertEachMetricHasHelp(controller.get("/metrics", TIMEOUT).text());
+            assertEachMetricHasHelp(controller.get("/metrics", WAIT_TIMEOUT).text());
         }
     }
 
@@ -238,7 +230,8 @@ final class MonitoringIT {
 
     private static JsonNode query(RegistryClient prometheus, String query) throws Exception {
         var response =
-                prometheus.get("/api/v1/query?query=" + URLEncoder.encode(query, UTF_8), TIMEOUT);
+                prometheus.get(
+                        "/api/v1/query?query=" + URLEncoder.encode(query, UTF_8), WAIT_TIMEOUT);
         assertThat(response.isOk()).as("%s: %s", query, response.text()).isTrue();
         return new ObjectMapper().readTree(response.body()).requiredAt("/data/result");
     }

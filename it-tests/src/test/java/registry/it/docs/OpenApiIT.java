@@ -3,6 +3,7 @@ package registry.it.docs;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -13,7 +14,6 @@ import com.networknt.schema.SpecVersion;
 import io.swagger.v3.parser.OpenAPIV3Parser;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -33,7 +33,6 @@ import registry.it.docs.OpenApi.Operation;
  * to the document.
  */
 final class OpenApiIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final Pattern VARIABLE = Pattern.compile("\\{([\\w-]+)}");
     private static final String JSON_SCHEMA = "/content/application~1json/schema";
@@ -133,7 +132,7 @@ final class OpenApiIT {
                         .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
                         .start()) {
             RegistryClient client = agent.client();
-            await().until(() -> client.get("/v1/operator/autopilot/health", TIMEOUT).isOk());
+            await().until(() -> client.get("/v1/operator/autopilot/health", WAIT_TIMEOUT).isOk());
             send(client, WRITES);
             assertEachSecuritySchemeIsAccepted(client);
             readEverything(client);
@@ -156,7 +155,7 @@ final class OpenApiIT {
     private void assertEachSecuritySchemeIsAccepted(RegistryClient authorized) throws Exception {
         String path = "/v1/agent/self";
         try (var anonymous = new RegistryClient(authorized.agent(), null)) {
-            assertThat(anonymous.get(path, TIMEOUT).status()).isEqualTo(403);
+            assertThat(anonymous.get(path, WAIT_TIMEOUT).status()).isEqualTo(403);
         }
         JsonNode schemes = api.root().at("/components/securitySchemes");
         assertThat(schemes).isNotEmpty();
@@ -235,7 +234,7 @@ final class OpenApiIT {
             validate(request + " request", requestSchema, JSON.readTree(body));
         }
 
-        var response = client.send(operation.method(), target, body.getBytes(UTF_8), TIMEOUT);
+        var response = client.send(operation.method(), target, body.getBytes(UTF_8), WAIT_TIMEOUT);
         String status = Integer.toString(response.status());
         assertThat(status).as("%s: %s", request, response.text()).isIn(expectedStatuses);
         if (response.isOk()) {

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -13,7 +12,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import registry.api.json.Json;
-import registry.common.client.RegistryClient;
 import registry.it.AgentProcess;
 
 /** Verifies that {@code registry-haproxy} keeps routing when its ACL token lacks a permission. */
@@ -36,16 +34,16 @@ final class HaproxyAccessIT {
                         .denyByDefault("initial_management", MANAGEMENT_TOKEN)
                         .start();
         setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
-        put(
-                agent,
+        agent.put(
                 "/v1/acl/token",
-                Map.of(
-                        "AccessorID",
-                        ACCESSOR_ID,
-                        "SecretID",
-                        READER_TOKEN,
-                        "Policies",
-                        List.of(Map.of("Name", "reader"))));
+                Json.write(
+                        Map.of(
+                                "AccessorID",
+                                ACCESSOR_ID,
+                                "SecretID",
+                                READER_TOKEN,
+                                "Policies",
+                                List.of(Map.of("Name", "reader")))));
         try (HaproxyEnvironment site =
                         HaproxyEnvironment.start(
                                 tempDir,
@@ -79,10 +77,9 @@ final class HaproxyAccessIT {
                             "builtin/registry-haproxy",
                             "TemplateVariables",
                             Map.of("Name", NODE));
-            put(
-                    agent,
+            agent.put(
                     "/v1/acl/token/" + ACCESSOR_ID,
-                    Map.of("TemplatedPolicies", List.of(template)));
+                    Json.write(Map.of("TemplatedPolicies", List.of(template))));
             String reports = "/v1/kv/registry-haproxy/" + NODE + "/?keys";
             await().until(() -> agent.client().get(reports, Duration.ofSeconds(10)).isOk());
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
@@ -98,13 +95,6 @@ final class HaproxyAccessIT {
                         .map(policy -> "/" + policy.path("ID").asText())
                         .findFirst()
                         .orElse("");
-        put(agent, "/v1/acl/policy" + id, Map.of("Name", "reader", "Rules", rules));
-    }
-
-    private static void put(AgentProcess agent, String path, Map<String, ?> body)
-            throws IOException, InterruptedException {
-        RegistryClient.Response response =
-                agent.client().put(path, Json.write(body), Duration.ofSeconds(10));
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        agent.put("/v1/acl/policy" + id, Json.write(Map.of("Name", "reader", "Rules", rules)));
     }
 }

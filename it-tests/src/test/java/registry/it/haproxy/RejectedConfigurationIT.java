@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -19,8 +18,6 @@ import registry.it.AgentProcess;
 
 /** Tests the health summary while HAProxy rejects a new configuration. */
 final class RejectedConfigurationIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     @TempDir private Path directory;
 
     private final List<HttpServer> backends = new ArrayList<>();
@@ -86,6 +83,6 @@ final class RejectedConfigurationIT {
     }
 
     private static String summary(AgentProcess agent) throws Exception {
-        return agent.client().get("/v1/health/summary", TIMEOUT).text();
+        return agent.get("/v1/health/summary").text();
     }
 }

@@ -107,8 +107,7 @@ final class UiTrafficIT {
         await().atMost(TIMEOUT)
                 .during(Duration.ofSeconds(3))
                 .until(() -> {
-                    byte[] reports =
-                            agent.client().get("/v1/kv/registry-haproxy/?recurse", TIMEOUT).body();
+                    byte[] reports = agent.get("/v1/kv/registry-haproxy/?recurse").body();
                     int index = Json.tree(reports).at("/0/ModifyIndex").asInt();
                     return lastIndex.getAndSet(index) == index;
                 });
