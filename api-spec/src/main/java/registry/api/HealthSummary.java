@@ -26,7 +26,7 @@ import registry.api.json.LowercaseEnums;
  *     server
  * @param problems one problem for each cause, most severe first
  * @param serviceStates the services that are not healthy, most severe first. The service in the
- *     request's {@code service} parameter is included even if it is healthy.
+ *     request's {@code ?service} parameter is included even if it is healthy.
  * @param serverStates the Raft servers that the caller may read, sorted by name
  */
 public record HealthSummary(

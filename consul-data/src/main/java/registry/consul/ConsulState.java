@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.apache.commons.io.function.IOBiConsumer;
@@ -78,7 +79,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         return new ArrayList<>(sizes.values());
     }
 
-    private static void count(TreeMap<String, StateCodec.Size> sizes, String name, long bytes) {
+    private static void count(SortedMap<String, StateCodec.Size> sizes, String name, long bytes) {
         sizes.merge(
                 name,
                 new StateCodec.Size(name, 1, bytes),
@@ -160,7 +161,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         }
     }
 
-    private static TreeMap<String, Integer> countImported(State state, int agents) {
+    private static SortedMap<String, Integer> countImported(State state, int agents) {
         var counts = new TreeMap<String, Integer>();
         int nodes = state.table(CatalogTable.NODES).rows().size();
         counts.put("keys", state.table(KvTable.PAIRS).rows().size());

@@ -47,7 +47,8 @@ public final class Ports {
         for (Block block : BLOCKS) {
             while (block.isWithin(first, last) && block.used < BLOCK_SIZE) {
                 int port = block.first() + block.used++;
-                if (tryBind(port) instanceof ServerSocket free) {
+                ServerSocket free = tryBind(port);
+if (free != null) {
                     close(free);
                     return port;
                 }
@@ -59,7 +60,8 @@ public final class Ports {
 
     private static Block claim(int first, int last) {
         for (int start = first; start + BLOCK_SIZE - 1 <= last; start += BLOCK_SIZE) {
-            if (tryBind(start) instanceof ServerSocket guard) {
+            ServerSocket guard = tryBind(start);
+if (guard != null) {
                 return new Block(guard);
             }
         }

@@ -53,7 +53,7 @@ final class AdmissionIT {
      * @param clientCertificateOnly the expected access for a peer that has a client certificate but
      *     not the gossip key
      */
-    private record Recipe(
+    record Recipe(
             String name,
             String server,
             String client,

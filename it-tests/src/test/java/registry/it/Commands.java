@@ -42,8 +42,8 @@ final class Commands {
                             new PrintStream(out, true, StandardCharsets.UTF_8),
                             new PrintStream(err, true, StandardCharsets.UTF_8),
                             json.convertValue(command.get(1), Map.class),
-                            /* isOutTty= */ false,
-                            /* isErrTty= */ false);
+                            /* isOutTty */ false,
+                            /* isErrTty */ false);
             Object exit =
                     run.invoke(
                             program.newInstance(streams, "consul"),

@@ -55,7 +55,7 @@ final class HttpFloodIT {
      * then sends {@code repeated} in a loop for as long as the agent accepts input. A connection is
      * reopened when the agent closes it.
      */
-    private record Flood(String name, int connections, String prefix, String repeated) {
+    record Flood(String name, int connections, String prefix, String repeated) {
         Flood(String name, int connections, String request) {
             this(name, connections, "", request);
         }

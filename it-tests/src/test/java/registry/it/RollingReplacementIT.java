@@ -23,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntPredicate;
@@ -332,7 +333,7 @@ final class RollingReplacementIT {
         assertThat(cluster.unexpectedlyExitedNodes()).isEmpty();
     }
 
-    private static TreeSet<Integer> passingPorts(Node node) throws Exception {
+    private static SortedSet<Integer> passingPorts(Node node) throws Exception {
         var ports = new TreeSet<Integer>();
         byte[] instances = send(node, "GET", "/v1/health/service/web?passing", "").body();
         Json.tree(instances).forEach(each -> ports.add(each.path("Service").path("Port").asInt()));

@@ -28,11 +28,6 @@ import registry.common.cli.Flags;
  * recorded output of Consul's CLI is in ConformanceIT.
  */
 class MainTest {
-    private static final String SELF =
-            """
-            {"Config": {"NodeName": "n1"}, "Stats": {"serf_lan": {"members": "1", "failed": "0"}, "agent": {"checks": "0"}}}
-            """;
-
     @TempDir private Path directory;
     @AutoClose private CommandLine line;
 
@@ -279,6 +274,7 @@ class MainTest {
         var endOfInput =
                 new InputStream() {
                     @Override
+                    @SuppressWarnings("InputStreamSlowMultibyteRead") // The input is a few bytes.
                     public int read() throws IOException {
                         Path temp = Path.of(System.getProperty("java.io.tmpdir"));
                         try (var copies = Files.newDirectoryStream(temp, "registry-import-*")) {

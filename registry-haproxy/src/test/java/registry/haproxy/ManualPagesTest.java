@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -32,7 +33,7 @@ class ManualPagesTest {
                         + "COMP_WORDS=(%s)\nCOMP_CWORD=%d\n_registry_haproxy\necho \"${COMPREPLY[@]}\"\n"
                                 .formatted(typed, words.size() - 1);
         Process bash = new ProcessBuilder("bash", "--norc", "-c", script).start();
-        assertThat(new String(bash.getInputStream().readAllBytes()).strip()).isEqualTo(offered);
+        assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8).strip()).isEqualTo(offered);
     }
 
     @Test

@@ -70,7 +70,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
         DROP
     }
 
-    private record Rules(
+    record Rules(
             boolean isTemplate, boolean isSticky, List<String> frontend, List<String> backend) {}
 
     private record Request(String id, String method, Behavior behavior) {}

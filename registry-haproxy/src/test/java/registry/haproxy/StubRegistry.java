@@ -164,6 +164,7 @@ public final class StubRegistry implements AutoCloseable {
         notifyAll();
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private void handle(HttpExchange exchange) throws IOException {
         String path = exchange.getRequestURI().getPath();
         Map<String, String> query = new HashMap<>();

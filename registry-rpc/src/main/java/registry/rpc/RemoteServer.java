@@ -222,7 +222,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     /** Cancels a read on the server, or discards the rest of its response. */
     private static void cancel(PeerConnection connection, long id) {
         if (connection.isOpen()) {
-            connection.call(RpcCodec.CANCEL, ByteArrays.of(id), TIMEOUT_MARGIN_MILLIS, 0);
+            var _ = connection.call(RpcCodec.CANCEL, ByteArrays.of(id), TIMEOUT_MARGIN_MILLIS, 0);
         }
     }
 
@@ -275,7 +275,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             return;
         }
         long startNanos = System.nanoTime();
-        connection
+        var _ = connection
                 .call(
                         RpcCodec.STATUS,
                         ByteArrays.NONE,

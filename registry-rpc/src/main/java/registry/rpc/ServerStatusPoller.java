@@ -210,7 +210,7 @@ public final class ServerStatusPoller implements AutoCloseable {
                 return;
             }
 
-            connection
+            var _ = connection
                     .call(STATUS, requestBody, REQUEST_TIMEOUT_MILLIS, 0)
                     .thenAccept(body -> receive(connection, Json.read(body, ServerStatus.class)))
                     .whenComplete((_, error) -> {

@@ -45,6 +45,7 @@ final class AccessControl implements AclFilter {
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality")
     public Authorizer caller(State state, ServerRequest request) {
         if (tokens == TokenResolver.OFF) {
             return Authorizer.ALLOW_ALL;

@@ -81,11 +81,11 @@ public final class TestServer implements AutoCloseable {
             listeners.add(listener);
         }
 
-        public void put(String name, String address, int rpcPort, State state) {
+        public void put(String name, String address, int rpcPort, MembershipView.State state) {
             put(name, address, rpcPort, state, "");
         }
 
-        public void put(String name, String address, int rpcPort, State state, String id) {
+        public void put(String name, String address, int rpcPort, MembershipView.State state, String id) {
             put(name, address, rpcPort, state, id, Map.of());
         }
 
@@ -93,7 +93,7 @@ public final class TestServer implements AutoCloseable {
                 String name,
                 String address,
                 int rpcPort,
-                State state,
+                MembershipView.State state,
                 String id,
                 Map<String, String> metadata) {
             List<Runnable> toNotify;

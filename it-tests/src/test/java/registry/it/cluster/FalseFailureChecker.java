@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
 import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -94,7 +95,7 @@ final class FalseFailureChecker extends Workload {
                 violations.putIfAbsent(
                         "%s was falsely marked as failed, as seen from %s"
                                 .formatted(name, observer),
-                        LocalTime.now());
+                        LocalTime.now(ZoneId.systemDefault()));
             }
         } catch (IOException e) {
             // A failed request provides no information about any node.

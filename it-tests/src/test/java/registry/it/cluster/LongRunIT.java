@@ -69,7 +69,7 @@ final class LongRunIT {
                 long haproxy = registryHaproxy.children().findFirst().orElseThrow().pid();
                 usage.watch("haproxy", haproxy, tempDir.resolve("none"));
                 startLoad(cluster);
-                scheduler.scheduleAtFixedRate(() -> sample(usage), 0, 30, TimeUnit.SECONDS);
+                var _ = scheduler.scheduleAtFixedRate(() -> sample(usage), 0, 30, TimeUnit.SECONDS);
                 Awaitility.await()
                         .pollInterval(Duration.ofSeconds(1))
                         .atMost(LENGTH.plusMinutes(1))
@@ -218,7 +218,7 @@ final class LongRunIT {
 
     private void scheduleEvery(long millis, String description, Request request) {
         var number = new AtomicInteger();
-        scheduler.scheduleAtFixedRate(
+        var _ = scheduler.scheduleAtFixedRate(
                 () -> {
                     String failure;
                     try {

@@ -44,6 +44,7 @@ import registry.it.Soak;
  * </ol>
  */
 @ExtendWith(NodeLogs.class)
+@SuppressWarnings("AssignmentExpression") // The resources of a test are also its fields.
 final class DiagnosisIT {
     private static final Duration DIAGNOSIS_DEADLINE = Duration.ofSeconds(15);
     private static final Duration RECOVERY_DEADLINE = Duration.ofSeconds(30);

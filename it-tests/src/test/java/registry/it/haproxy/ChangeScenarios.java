@@ -123,7 +123,7 @@ record ChangeScenarios(HaproxyEnvironment site) {
             load.runFor(Duration.ofMillis(500));
             Duration cpuBefore = site.registryHaproxyStats().cpu();
             long startNanos = System.nanoTime();
-            scheduler.scheduleAtFixedRate(
+            var _ = scheduler.scheduleAtFixedRate(
                     () ->
                             site.updateCheck(
                                     victim, flips.getAndIncrement() % 2 == 0 ? "fail" : "pass"),

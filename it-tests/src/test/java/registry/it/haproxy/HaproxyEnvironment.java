@@ -113,7 +113,7 @@ final class HaproxyEnvironment implements AutoCloseable {
             site.startHaproxy();
             site.awaitServing();
             long intervalMillis = reloadInterval.toMillis();
-            site.backgroundReloader.scheduleWithFixedDelay(
+            var _ = site.backgroundReloader.scheduleWithFixedDelay(
                     () -> site.socket.reload(),
                     intervalMillis,
                     intervalMillis,

@@ -57,7 +57,7 @@ final class PostgresConnection implements AutoCloseable {
     }
 
     private String exchange(ByteBuffer message) throws IOException {
-        socket.getOutputStream().write(message.array());
+        socket.getOutputStream().write(message.array(), message.arrayOffset(), message.capacity());
         String value = "";
         while (true) {
             int type = in.readUnsignedByte();

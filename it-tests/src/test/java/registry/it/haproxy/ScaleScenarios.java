@@ -129,7 +129,7 @@ record ScaleScenarios(
         var done = new CountDownLatch(changes);
         var next = new AtomicInteger();
         try (var scheduler = Executors.newSingleThreadScheduledExecutor()) {
-            scheduler.scheduleAtFixedRate(
+            var _ = scheduler.scheduleAtFixedRate(
                     () -> {
                         int number = next.getAndIncrement();
                         if (number < changes) {

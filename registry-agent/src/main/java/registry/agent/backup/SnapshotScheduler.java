@@ -101,6 +101,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
      * @return null if no snapshot was due, an empty string on success, or the error message on
      *     failure
      */
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread saves snapshots.
     @Nullable String saveIfDue() throws InterruptedException {
         Instant now = clock.now();
         try {

@@ -289,7 +289,7 @@ record AddressTemplate(String key, HostDefaults host) {
      * a key.
      */
     private Comparator<HostAddress> order(String keys) {
-        Comparator<HostAddress> order = (a, b) -> 0;
+        Comparator<HostAddress> order = (_, _) -> 0;
         for (String key : keys.split(",", -1)) {
             boolean descending = key.startsWith("-");
             Comparator<HostAddress> next =

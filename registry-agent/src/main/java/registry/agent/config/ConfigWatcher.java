@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import registry.common.task.Clock;
@@ -25,8 +26,8 @@ public final class ConfigWatcher implements AutoCloseable {
     private final List<String> paths;
     private final Runnable onChange;
     private final Loop loop;
-    private TreeMap<String, String> reported;
-    private TreeMap<String, String> previous;
+    private Map<String, String> reported;
+    private Map<String, String> previous;
 
     /**
      * Creates a watcher and records the current state of the files. Changes made between this call
@@ -45,7 +46,7 @@ public final class ConfigWatcher implements AutoCloseable {
     }
 
     private Duration poll() {
-        TreeMap<String, String> current = state();
+        Map<String, String> current = state();
         if (current.equals(previous) && !current.equals(reported)) {
             reported = current;
             onChange.run();
@@ -55,7 +56,7 @@ public final class ConfigWatcher implements AutoCloseable {
     }
 
     /** Returns the modification time, size and inode of each file, by path. */
-    private TreeMap<String, String> state() {
+    private Map<String, String> state() {
         var state = new TreeMap<String, String>();
         for (String text : paths) {
             try {
@@ -73,7 +74,7 @@ public final class ConfigWatcher implements AutoCloseable {
         return state;
     }
 
-    private static void add(TreeMap<String, String> state, Path path) {
+    private static void add(Map<String, String> state, Path path) {
         try {
             var file = Files.readAttributes(path, BasicFileAttributes.class);
             if (!file.isDirectory()) {

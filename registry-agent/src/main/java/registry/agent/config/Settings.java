@@ -160,7 +160,7 @@ record Settings(ObjectNode tree, Section section) {
             }
             String name = ConsulNamingStrategy.of(key);
             switch (setting.type()) {
-                case Section unused -> json.set(name, section(key).json());
+                case Section _ -> json.set(name, section(key).json());
                 case Sections list -> {
                     ArrayNode all = json.putArray(name);
                     value(setting).forEach(each -> all.add(json(each, list.of())));

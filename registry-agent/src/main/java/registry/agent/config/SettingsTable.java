@@ -36,7 +36,7 @@ final class SettingsTable {
             } else if (!line.isBlank() && !line.startsWith("#")) {
                 String[] columns = line.split("\\|", 7);
                 Arrays.setAll(columns, i -> columns[i].strip());
-                lines.computeIfAbsent(section, unused -> new ArrayList<>()).add(columns);
+                lines.computeIfAbsent(section, _ -> new ArrayList<>()).add(columns);
             }
         }
     }

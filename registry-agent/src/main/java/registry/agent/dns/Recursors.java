@@ -200,7 +200,7 @@ final class Recursors {
         byte[] question = query.toWire();
         int maxBytes = Math.max(DEFAULT_UDP_BYTES, opt == null ? 0 : opt.getPayloadSize());
         try (var socket = new DatagramSocket()) {
-            cancellation.thenRun(socket::close);
+            var _ = cancellation.thenRun(socket::close);
             socket.setSoTimeout((int) timeout.toMillis());
             socket.connect(to);
             socket.send(new DatagramPacket(question, question.length));
@@ -214,7 +214,7 @@ final class Recursors {
             InetSocketAddress to, byte[] question, CompletableFuture<?> cancellation)
             throws IOException {
         try (var socket = new Socket()) {
-            cancellation.thenRun(() -> DnsServer.closeQuietly(socket));
+            var _ = cancellation.thenRun(() -> DnsServer.closeQuietly(socket));
             socket.connect(to, (int) timeout.toMillis());
             socket.setSoTimeout((int) timeout.toMillis());
             socket.getOutputStream()

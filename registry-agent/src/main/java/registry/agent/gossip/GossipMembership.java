@@ -382,7 +382,7 @@ public final class GossipMembership implements Membership {
                 && requester != null
                 && requester.socketAddress() != null) {
             List<InetSocketAddress> to = List.of(requester.socketAddress());
-            keyrings.onRequest(message.keyringRequest())
+            var _ = keyrings.onRequest(message.keyringRequest())
                     .thenAccept(response ->
                             protocol.sendMessage(
                                     to,
@@ -471,7 +471,7 @@ public final class GossipMembership implements Membership {
 
     @Override
     public void onFatal(Consumer<String> listener) {
-        fatal.thenAccept(listener);
+        var _ = fatal.thenAccept(listener);
     }
 
     // Joining and leaving

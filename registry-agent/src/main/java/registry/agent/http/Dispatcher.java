@@ -42,7 +42,7 @@ final class Dispatcher {
     private final AtomicLong unknownTokens = new AtomicLong();
 
     /** The latency series by route. Routes are compared by identity. */
-    private final Map<Route, Series> latencyByRoute = new IdentityHashMap<>();
+    private final IdentityHashMap<Route, Series> latencyByRoute = new IdentityHashMap<>();
 
     Dispatcher(RouteTable routes, AgentConfig config, Metrics metrics, AclCache tokens) {
         this.tokens = tokens;

@@ -41,6 +41,7 @@ final class Gzip {
                         request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
     }
 
+    @SuppressWarnings("ReferenceEquality")
     byte[] compress(byte[] plain) {
         for (Zipped cached : recent) {
             if (cached.plain() == plain) {

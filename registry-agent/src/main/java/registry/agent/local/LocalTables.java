@@ -228,6 +228,7 @@ final class LocalTables {
     /**
      * Registers a listener for changes to the registrations, and returns an action that removes it.
      */
+    @SuppressWarnings("UnnecessaryMethodReference") // Each registration needs its own identity.
     Runnable watch(Runnable listener) {
         Runnable watcher = listener::run;
         watchers.add(watcher);

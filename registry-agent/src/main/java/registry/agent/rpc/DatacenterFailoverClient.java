@@ -168,7 +168,7 @@ public record DatacenterFailoverClient(ServerClient serverClient)
             var completions = new ExecutorCompletionService<ApiResponse>(threads);
             reads.forEach(completions::submit);
             try {
-                completions.take();
+                var _ = completions.take();
             } finally {
                 threads.shutdownNow();
             }

@@ -22,6 +22,7 @@ public enum AgentTokenType {
     CONFIG_FILE_SERVICE_REGISTRATION,
     DNS;
 
+    @SuppressWarnings("ImmutableEnumChecker") // The list is unmodifiable.
     private final List<String> aliases;
 
     AgentTokenType(String... aliases) {

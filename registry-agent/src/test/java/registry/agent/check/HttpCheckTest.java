@@ -1,5 +1,6 @@
 package registry.agent.check;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -617,8 +618,8 @@ class HttpCheckTest {
                     byte[] requestBytes = new byte[1000];
                     connectRequest.complete(
                             new String(
-                                    requestBytes, 0, client.getInputStream().read(requestBytes)));
-                    client.getOutputStream().write("HTTP/1.1 200 OK\r\n\r\n".getBytes());
+                                    requestBytes, 0, client.getInputStream().read(requestBytes), UTF_8));
+                    client.getOutputStream().write("HTTP/1.1 200 OK\r\n\r\n".getBytes(UTF_8));
                     Thread.startVirtualThread(() -> copy(upstream, client));
                     copy(client, upstream);
                 } catch (IOException e) {

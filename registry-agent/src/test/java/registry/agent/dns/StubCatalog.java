@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
@@ -24,7 +25,7 @@ final class StubCatalog implements ServerClient {
     private final Map<String, List<ServiceEntry>> services = new LinkedHashMap<>();
     private final Map<String, Node> nodes = new LinkedHashMap<>();
     private final Map<String, Map<String, Object>> queries = new LinkedHashMap<>();
-    private volatile int reads;
+    private final AtomicInteger reads = new AtomicInteger();
     private Map<String, List<String>> lastParams = Map.of();
     private long index = 10;
     private boolean up = true;
@@ -113,7 +114,7 @@ final class StubCatalog implements ServerClient {
      * instances.
      */
     int reads() {
-        return reads;
+        return reads.get();
     }
 
     /** Returns the parameters of the last request. */
@@ -146,7 +147,7 @@ final class StubCatalog implements ServerClient {
             }
             case "GET /v1/catalog/nodes" -> List.copyOf(nodes.values());
             case "GET /v1/internal/ui/nodes" -> {
-                reads++;
+                reads.incrementAndGet();
                 yield services.values().stream()
                         .flatMap(List::stream)
                         .map(entry -> Map.of("Services", List.of(entry.service())))

@@ -113,7 +113,7 @@ public record TestNode(
                 new ServerSocket(port, 1, LOOPBACK).close();
                 return port;
             } catch (BindException taken) {
-                continue;
+                // Try another port.
             }
         }
     }

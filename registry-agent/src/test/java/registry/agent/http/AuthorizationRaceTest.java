@@ -43,7 +43,7 @@ class AuthorizationRaceTest {
      * attackers, and sends {@code remove}. An owner's request that starts with an exclamation mark
      * uses the management token.
      */
-    private enum Race {
+    enum Race {
         AGENT(
                 """
                 PUT /v1/agent/service/register {"Name":"web","Port":80,"Check":{"TTL":"1h"}}

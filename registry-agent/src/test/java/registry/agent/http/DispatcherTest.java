@@ -244,10 +244,6 @@ class DispatcherTest {
                 .noneMatch(line -> line.contains("hunter2"));
     }
 
-    private static byte[] json(String text) {
-        return text.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
-    }
-
     /**
      * The client must receive a response even if the handler throws an {@code Error}, as happens
      * when the process reaches its thread limit.

@@ -92,7 +92,7 @@ class ParserComplexityTest {
     private static final HttpAccessRules ACCESS_RULES = new HttpAccessRules(TestApi.config("{}"));
 
     @FunctionalInterface
-    private interface Reader {
+    interface Reader {
         void read(String text) throws Exception;
     }
 
@@ -100,7 +100,7 @@ class ParserComplexityTest {
      * A test case for one parser. The {@code text} function builds the parser's input by repeating
      * a pattern a given number of times.
      */
-    private record Case(String name, int times, IntFunction<String> text, Reader reader) {
+    record Case(String name, int times, IntFunction<String> text, Reader reader) {
         static Stream<Case> of(String name, int times, List<String> units, Reader reader) {
             return units.stream()
                     .map(unit -> new Case(name + " " + unit, times, unit::repeat, reader));

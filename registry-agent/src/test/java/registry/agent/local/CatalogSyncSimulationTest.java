@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedSet;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -390,13 +391,13 @@ class CatalogSyncSimulationTest {
                     new CatalogDeregistration("dc1", "n1", serviceId, checkId));
         }
 
-        private TreeSet<String> describeLocalState() {
+        private SortedSet<String> describeLocalState() {
             List<NodeService> services =
                     tables.services().values().stream().map(ServiceMapper::nodeService).toList();
             return describe(tables.node(), services, List.copyOf(tables.checks().values()));
         }
 
-        private static TreeSet<String> describe(
+        private static SortedSet<String> describe(
                 Node node, List<NodeService> services, List<HealthCheck> checks) {
             var lines = new TreeSet<String>();
             lines.add("node " + (node == null ? null : node.meta()));

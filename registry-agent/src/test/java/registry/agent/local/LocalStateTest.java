@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -146,7 +147,7 @@ class LocalStateTest {
     }
 
     private static ServiceDefinition serviceWithAddress(
-            String id, String address, TreeMap<String, ServiceAddress> tagged) {
+            String id, String address, SortedMap<String, ServiceAddress> tagged) {
         return new ServiceDefinition(
                 id,
                 id,

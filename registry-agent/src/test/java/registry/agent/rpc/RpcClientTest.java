@@ -420,7 +420,7 @@ class RpcClientTest {
         }
         RpcClient client = client();
         await().until(() -> Collections.frequency(arrived, RpcCodec.STATUS) >= 2);
-        HeldReads.startRead(client, query(5));
+        var _ = HeldReads.startRead(client, query(5));
         await().until(() -> arrived.contains(RpcCodec.REQUEST));
         await().until(() -> Collections.frequency(arrived, RpcCodec.STATUS) >= 8);
         assertThat(Collections.frequency(arrived, RpcCodec.REQUEST))

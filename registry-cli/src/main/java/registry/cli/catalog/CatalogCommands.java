@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -80,7 +82,7 @@ public final class CatalogCommands {
     }
 
     public static void listServices(Flags flags, Terminal terminal, AgentConnection agent) {
-        var services = new TreeMap<String, TreeSet<String>>();
+        var services = new TreeMap<String, Set<String>>();
         String node = flags.get("node");
         if (node.isEmpty()) {
             agent.getJson("Error listing services", "/v1/catalog/services", nodeMeta(flags))
@@ -107,8 +109,8 @@ public final class CatalogCommands {
         }
     }
 
-    private static void add(TreeMap<String, TreeSet<String>> services, String name, JsonNode tags) {
-        TreeSet<String> all = services.computeIfAbsent(name, unused -> new TreeSet<>());
+    private static void add(Map<String, Set<String>> services, String name, JsonNode tags) {
+        Set<String> all = services.computeIfAbsent(name, _ -> new TreeSet<>());
         tags.forEach(tag -> all.add(tag.asText()));
     }
 

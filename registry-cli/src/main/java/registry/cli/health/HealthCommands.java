@@ -3,6 +3,7 @@ package registry.cli.health;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
@@ -63,7 +64,7 @@ public final class HealthCommands {
         if (flags.isJson()) {
             terminal.printJson(json);
         } else {
-            new HealthFormatter(ZonedDateTime.now())
+            new HealthFormatter(ZonedDateTime.now(ZoneId.systemDefault()))
                     .lines(summary)
                     .forEach(line -> line.print(terminal));
         }
@@ -128,7 +129,7 @@ public final class HealthCommands {
                         WHY_ERROR,
                         agent.call(WHY_ERROR, "GET", SUMMARY_PATH, query).body(),
                         HealthSummary.class);
-        var formatter = new HealthFormatter(ZonedDateTime.now());
+        var formatter = new HealthFormatter(ZonedDateTime.now(ZoneId.systemDefault()));
         boolean hasLeader = summary.leader();
         if (!hasLeader) {
             summary.problems().stream()

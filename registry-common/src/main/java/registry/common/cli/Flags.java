@@ -178,7 +178,7 @@ public final class Flags {
         if (flag.form().equals("<pretty|json>") && !value.matches("pretty|json")) {
             throw new UsageException("Invalid format, valid formats are: pretty, json");
         }
-        List<String> values = given.computeIfAbsent(name, unused -> new ArrayList<>());
+        List<String> values = given.computeIfAbsent(name, _ -> new ArrayList<>());
         if (!flag.isRepeatable()) {
             values.clear();
         }

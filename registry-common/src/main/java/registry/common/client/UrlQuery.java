@@ -14,7 +14,7 @@ public final class UrlQuery {
     private final TreeMap<String, List<String>> values = new TreeMap<>();
 
     public UrlQuery add(String name, String value) {
-        values.computeIfAbsent(name, unused -> new ArrayList<>()).add(value);
+        values.computeIfAbsent(name, _ -> new ArrayList<>()).add(value);
         return this;
     }
 

@@ -99,12 +99,13 @@ public final class DatagramCipher {
         return plain != null && window(senderId).accepts(sequence) ? plain : null;
     }
 
+    @SuppressWarnings("ByteBufferBackingArray") // The sender wraps a whole array.
     private SecretKey key(ByteBuffer sender, GossipKey key) {
         return keys.computeIfAbsent(
                 new SenderKey(sender, key), senderKey -> key.derive("datagrams", sender.array()));
     }
 
     private ReplayWindow window(ByteBuffer sender) {
-        return windows.computeIfAbsent(sender, unused -> new ReplayWindow());
+        return windows.computeIfAbsent(sender, _ -> new ReplayWindow());
     }
 }

@@ -48,6 +48,7 @@ public final class SignalHandler {
      * @param signal the name without the SIG prefix, such as {@code HUP}
      * @throws ReflectiveOperationException if the JVM cannot handle the signal
      */
+    @SuppressWarnings("ReferenceEquality")
     public static void install(String signal, Runnable action) throws ReflectiveOperationException {
         var pending = new AtomicBoolean();
         var running = new Object();

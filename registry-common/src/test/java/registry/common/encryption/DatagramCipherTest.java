@@ -41,6 +41,7 @@ class DatagramCipherTest {
      * heartbeats.
      */
     @Test
+    @SuppressWarnings("ReferenceEquality")
     void rejectsDatagramOutsideReplayWindow() throws IOException {
         var sender = new DatagramCipher(keyring(ONE));
         var receiver = new DatagramCipher(keyring(ONE));

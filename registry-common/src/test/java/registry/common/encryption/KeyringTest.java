@@ -96,6 +96,7 @@ class KeyringTest {
     }
 
     @Test
+    @SuppressWarnings("ObjectToString") // The test guards against a revealing toString.
     void toStringDoesNotRevealKey() {
         assertThat(GossipKey.of(ONE).toString()).doesNotContain(ONE.substring(0, 8));
     }

@@ -213,7 +213,7 @@ class FilterTest {
                 text.append(words[random.nextInt(words.length)]);
             }
             try {
-                boolean unused = Filter.of(text.toString(), NodeService.class).test(WEB);
+                boolean _ = Filter.of(text.toString(), NodeService.class).test(WEB);
             } catch (ApiException e) {
                 assertThat(e.text()).as("seed %s: %s", seed, text).startsWith("Failed to create");
             }

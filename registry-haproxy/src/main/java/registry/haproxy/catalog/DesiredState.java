@@ -247,6 +247,7 @@ public final class DesiredState {
      * stored one, because the caller may be using an outdated configuration.
      */
     @GuardedBy("this")
+    @SuppressWarnings("ReferenceEquality")
     private CachedService entryFor(ServiceConfig service) {
         CachedService cached = services.get(service.key());
         if (cached != null && cached.service == service) {

@@ -180,7 +180,7 @@ class TransportKeysTest {
                         private int flushes;
 
                         @Override
-                        public void flush() throws IOException {
+                        public synchronized void flush() throws IOException {
                             if (++flushes != 2) {
                                 super.flush();
                             }

@@ -104,8 +104,8 @@ class TransportTest {
 
         // The server's 2 MiB limit for active requests fits two of these requests, but not a
         // third.
-        connection.call((byte) 3, new byte[900_000], 60_000, 0);
-        connection.call((byte) 3, new byte[900_000], 60_000, 0);
+        var _ = connection.call((byte) 3, new byte[900_000], 60_000, 0);
+        var _ = connection.call((byte) 3, new byte[900_000], 60_000, 0);
         await().until(() -> held.size() == 2);
 
         assertThat(rejectionOf(connection, 3, 900_000).isOverloaded()).isTrue();
@@ -549,7 +549,7 @@ class TransportTest {
         client.connections().tick(later, later + 1);
         assertThat(connection.isOpen()).isTrue();
 
-        connection.call((byte) 3, new byte[1], 60_000, 0);
+        var _ = connection.call((byte) 3, new byte[1], 60_000, 0);
         client.connections().tick(later, later + 1);
         assertThat(connection.isOpen()).isFalse();
     }

@@ -87,7 +87,7 @@ final class Bindings {
             if (rule.bindVars() != null && !rule.bindType().equals("templated-policy")) {
                 throw ApiException.rejected("BindVars requires the BindType \"templated-policy\"");
             }
-            var unused = Filter.of(rule.selector(), Identity.class);
+            var _ = Filter.of(rule.selector(), Identity.class);
             Map<String, String> samples = new HashMap<>();
             config.claimMappings().values().forEach(target -> samples.put(target, "sample"));
             String name = interpolate(rule.bindName(), samples);

@@ -26,6 +26,7 @@ import registry.server.state.Tx;
 final class CascadingDeletes {
     private CascadingDeletes() {}
 
+    @SuppressWarnings("ReferenceEquality")
     static void apply(Tx tx) {
         if (tx.table(SessionTable.SESSIONS).rows().isEmpty() && tx.deletions().isEmpty()) {
             return;

@@ -56,7 +56,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock) implements 
         // Start any pending lock-delays before appending this command. They do not need to start
         // earlier, because they affect only later commands. If starting them fails, they stay
         // pending, and their keys still cannot be acquired.
-        fsm.startLockDelays().ifPresent(this::append);
+        fsm.startLockDelays().ifPresent(start -> { var _ = append(start); });
         return await(append(command));
     }
 

@@ -238,7 +238,7 @@ public final class HealthEndpoint {
      * check} parameters. With the {@code node-checks} flag, {@code service} also matches changes to
      * node-level checks on the nodes that run or have run the service. Leader elections and periods
      * without a leader are included whenever the {@code elections} flag is set, regardless of the
-     * other parameters. Changes of a service's state are included only with the {@code states}
+     * other parameters. Changes of a service's state are included only with the {@code ?states}
      * flag.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {

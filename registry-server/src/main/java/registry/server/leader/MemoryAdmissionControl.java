@@ -111,6 +111,7 @@ public final class MemoryAdmissionControl implements Proposer {
         return next.propose(op);
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private synchronized void checkAdmission(Op<?> op, long restoredBytes) {
         if (heaps != consensus.heaps()) {
             heaps = consensus.heaps();

@@ -55,6 +55,7 @@ public record AgentNodeEndpoint(ServerContext server) {
     static final List<ServerRoute<AgentNodeEndpoint>> ROUTES =
             List.of(REGISTER, LEAVE, FORCE_LEAVE);
 
+    @SuppressWarnings("ReferenceEquality")
     private ApiResponse register(State state, Authorizer caller, ServerRequest request) {
         var registration =
                 RequestBodyDecoder.readInternal(request.body(), CatalogRegistration.class);

@@ -447,7 +447,7 @@ public final class JraftNode implements AutoCloseable {
     private void requestSnapshot() {
         snapshotThread.execute(() -> {
             awaitAppliedIndex();
-            takeSnapshot();
+            var _ = takeSnapshot();
         });
     }
 

@@ -82,7 +82,7 @@ final class JraftOptions {
             JraftStateMachine machine) {
         var options =
                 new NodeOptions() {
-                    /** Returns the election timeout including the current backoff. */
+                    // Returns the election timeout including the current backoff.
                     @Override
                     public int getElectionTimeoutMs() {
                         return super.getElectionTimeoutMs() * RaftTimers.factor(name);

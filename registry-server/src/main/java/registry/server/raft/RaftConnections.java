@@ -276,7 +276,7 @@ final class RaftConnections implements AutoCloseable {
         for (PeerDialer peer : peers.values()) {
             PeerConnection connection = peer.connection();
             if (connection != null) {
-                connection.call(LEAVING, ByteArrays.NONE, LEAVE_NOTICE_TIMEOUT_MILLIS, 0);
+                var _ = connection.call(LEAVING, ByteArrays.NONE, LEAVE_NOTICE_TIMEOUT_MILLIS, 0);
             }
         }
     }
@@ -313,7 +313,7 @@ final class RaftConnections implements AutoCloseable {
             throw new RemotingException("this server does not take part in elections now");
         }
         byte type = RaftMessages.typeNumber(request);
-        peerConnection
+        var _ = peerConnection
                 .call(type, request.toByteArray(), timeoutMillis, 0)
                 .whenComplete((reply, error) ->
                         replyGate.thenRun(() -> dispatch(callback, reply, error)));
@@ -431,7 +431,7 @@ final class RaftConnections implements AutoCloseable {
             if (processor == null) {
                 request.reject("no handler for message type " + message.getClass().getSimpleName());
             } else {
-                started.thenRun(() -> handle(processor, request, message));
+                var _ = started.thenRun(() -> handle(processor, request, message));
             }
         }
 

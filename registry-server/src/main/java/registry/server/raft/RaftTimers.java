@@ -29,7 +29,7 @@ import java.util.function.BooleanSupplier;
 public final class RaftTimers implements RaftTimerFactory {
     private static final Timer POOL =
             new DefaultTimer(2, "raft-timer-") {
-                /** Does nothing, because the pool is shared by all nodes in the process. */
+                // Does nothing, because the pool is shared by all nodes in the process.
                 @Override
                 public Set<Timeout> stop() {
                     return Set.of();

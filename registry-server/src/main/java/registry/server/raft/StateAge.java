@@ -52,7 +52,7 @@ final class StateAge {
         if (started - nextRefreshNanos < 0 || !refreshing.compareAndSet(false, true)) {
             return;
         }
-        readIndex
+        var _ = readIndex
                 .get()
                 .whenComplete((_, error) -> {
                     if (error == null) {

@@ -421,6 +421,7 @@ public final class BlockingQueries implements AutoCloseable {
             return readPlan.respond(visibleState, caller, request);
         }
 
+        @SuppressWarnings("ReferenceEquality")
         ApiResponse buildResponse() {
             State visibleState = rows();
             int maxBytes =

@@ -219,7 +219,7 @@ public final class LeaderForwarder extends RetryingServerClient {
      *     servers
      */
     public Protocol wanService(String datacenter, Supplier<Member> self) {
-        return new RpcServer(local, this, self::get, Datacenters.NONE, routes)
+        return new RpcServer(local, this, self, Datacenters.NONE, routes)
                 .wanService(datacenter);
     }
 
@@ -262,6 +262,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality")
     protected RpcTarget selectServer(boolean allowStale, @Nullable RpcTarget lastFailed) {
         OtherServer current = substitute;
         if (allowStale && current != null && current.direct != lastFailed) {

@@ -14,9 +14,9 @@ import registry.api.json.Json;
  * @param <R> the Java type of the result
  */
 public interface ResultType<R> {
-    ResultType<Boolean> BOOLEAN = new Scalar<>("Boolean", Boolean::valueOf);
-    ResultType<Integer> INTEGER = new Scalar<>("Integer", Integer::valueOf);
-    ResultType<String> STRING = new Scalar<>("String", text -> text);
+    ResultType<Boolean> BOOLEAN = scalar("Boolean", Boolean::valueOf);
+    ResultType<Integer> INTEGER = scalar("Integer", Integer::valueOf);
+    ResultType<String> STRING = scalar("String", text -> text);
 
     /** Returns the name that identifies this type in stored results. */
     String name();
@@ -45,10 +45,15 @@ public interface ResultType<R> {
     }
 
     /**
-     * A result type that encodes results with {@code toString()} and decodes them with {@code
-     * parser}.
+     * Returns a type that encodes results with {@code toString()} and decodes them with {@code parser}.
      */
-    record Scalar<R>(String name, Function<String, R> parser) implements ResultType<R> {
+    private static <R> ResultType<R> scalar(String name, Function<String, R> parser) {
+return new ResultType<>() {
+@Override
+public String name() {
+return name;
+}
+
         @Override
         public String encode(R result, int maxLength) {
             return result.toString();
@@ -57,7 +62,8 @@ public interface ResultType<R> {
         @Override
         public R decode(String stored) {
             return parser.apply(stored);
-        }
+}
+};
     }
 
     /** A result type that stores each result as JSON. */

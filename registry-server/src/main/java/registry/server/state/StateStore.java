@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * The holder of the current state. The state machine thread is the only writer. Readers get an
  * immutable {@link State} and never block.
  */
+@SuppressWarnings("NonAtomicVolatileUpdate") // Only the state machine thread writes.
 public final class StateStore {
     /**
      * The amount added to {@code replacedBytes} when the whole state is replaced. It is larger than

@@ -143,6 +143,7 @@ final class SimulatedHost {
         }
     }
 
+    @SuppressWarnings("AvoidCommonTypeNames") // It simulates a process.
     static final class Process {
         final long startNanos;
         final boolean hasSeeds;

@@ -100,6 +100,7 @@ class RaftClusterTest {
     }
 
     @Test
+    @SuppressWarnings("SynchronizeOnNonFinalField") // The field changes only on a restart.
     void newLeaderRejectsProposalsUntilItHasAppliedTheEarlierTerms() throws Exception {
         Member oldLeader = leader();
         List<Member> followers =
@@ -299,6 +300,7 @@ class RaftClusterTest {
     }
 
     @Test
+    @SuppressWarnings("SynchronizeOnNonFinalField") // The field changes only on a restart.
     void consistentReadOnLeaderDoesNotWaitForUnacknowledgedCommand() throws Exception {
         Member leader = leader();
         synchronized (leader.stateMachine) {
@@ -312,6 +314,7 @@ class RaftClusterTest {
     }
 
     @Test
+    @SuppressWarnings("SynchronizeOnNonFinalField") // The field changes only on a restart.
     void consistentReadOnFollowerFailsWithoutAcknowledgedCommand() throws Exception {
         Member leader = leader();
         Member follower = others(leader).getFirst();

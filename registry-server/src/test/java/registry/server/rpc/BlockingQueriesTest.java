@@ -130,7 +130,7 @@ class BlockingQueriesTest {
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             for (int n = 0; n < cpus; n++) {
                 String name = "slow" + n;
-                threads.submit(() -> slow.read(ServerRequest.of(ROUTE, name)));
+                var _ = threads.submit(() -> slow.read(ServerRequest.of(ROUTE, name)));
             }
             try {
                 assertThat(threads.submit(() -> "x")).succeedsWithin(WAIT_TIMEOUT);
@@ -154,7 +154,7 @@ class BlockingQueriesTest {
             int clients = Runtime.getRuntime().availableProcessors();
             for (int n = 0; n < clients; n++) {
                 var read = ServerRequest.of(ROUTE, "slow").withClient("agent" + n + " 10.0.0.1");
-                threads.submit(() -> {
+                var _ = threads.submit(() -> {
                     started.incrementAndGet();
                     return slow.read(read);
                 });

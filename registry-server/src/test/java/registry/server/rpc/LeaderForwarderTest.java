@@ -324,7 +324,7 @@ class LeaderForwarderTest {
         var rejections = new ConcurrentLinkedQueue<Throwable>();
         for (int n = 0; n < fitting && rejections.isEmpty(); n++) {
             RpcTarget server = connections.get(n % 2);
-            new TestServer.Pending(() -> server.send(never, within(1000)))
+            var _ = new TestServer.Pending(() -> server.send(never, within(1000)))
                     .exceptionally(e -> {
                         rejections.add(e);
                         return null;

@@ -98,7 +98,7 @@ class RpcServerTest {
             TestServer.Pending queued;
             try (var _ = large.acquire(LOOPBACK, Long.MAX_VALUE)) {
                 try (var leaving = new Transport(() -> "", null)) {
-                    send(leaving, address, write(100_000));
+                    var _ = send(leaving, address, write(100_000));
                     QUICKLY.until(() -> large.queueLength() == 1);
                 }
                 QUICKLY.until(() -> large.queueLength() == 0);
@@ -170,7 +170,7 @@ class RpcServerTest {
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
         try {
             try (var client = new Transport(() -> "", null)) {
-                send(client, address, request);
+                var _ = send(client, address, request);
                 await().until(() -> leader.isCalled);
             }
             await().during(Duration.ofMillis(500)).until(() -> quota.used() > 0);

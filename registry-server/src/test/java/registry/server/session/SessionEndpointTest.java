@@ -140,7 +140,7 @@ class SessionEndpointTest {
         String rival = create("", "", 0);
         kv(Verb.LOCK, "k", holder);
         test.consensus.stall();
-        propose(() ->
+        var _ = propose(() ->
                 releasedByCheck
                         ? test.deregister("{\"Node\":\"x\",\"CheckID\":\"c\"}")
                         : test.session("destroy", holder));
@@ -162,9 +162,9 @@ class SessionEndpointTest {
         String rival = create("", "", 0);
         kv(Verb.LOCK, "k", holder);
         test.consensus.stall();
-        propose(() -> test.session("destroy", holder));
+        var _ = propose(() -> test.session("destroy", holder));
         advanceClock(Duration.ofSeconds(27));
-        propose(() -> test.put("advances the cluster time", ""));
+        var _ = propose(() -> test.put("advances the cluster time", ""));
         test.consensus.depose();
         test.consensus.resume();
 

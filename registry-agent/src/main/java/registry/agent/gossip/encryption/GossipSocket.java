@@ -259,6 +259,7 @@ final class GossipSocket extends Socket {
             queue.add(Arrays.copyOfRange(bytes, offset, offset + length));
         }
 
+        @SuppressWarnings("ReferenceEquality")
         private void sendTo(OutputStream out) {
             try {
                 byte[] next = queue.take();

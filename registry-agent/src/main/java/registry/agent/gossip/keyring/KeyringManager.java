@@ -71,7 +71,7 @@ public final class KeyringManager implements AutoCloseable {
                 if (keyring.isStrict() && !others.isEmpty()) {
                     broadcaster.accept(request);
                 }
-                onRequest(request).thenAccept(this::onResponse);
+                var _ = onRequest(request).thenAccept(this::onResponse);
                 allResponded = round.missing().await(attemptTimeoutMillis, MILLISECONDS);
             }
             log.debug("finished keyring operation: op={} all_responded={}", op, allResponded);

@@ -80,6 +80,7 @@ record OperatorRoutes(
      * @param localView returns this agent's view of the local datacenter
      * @param route the RPC to use for a remote datacenter
      */
+    @SuppressWarnings("ReferenceEquality")
     private RouteHandler status(Function<ServerClient, Object> localView, RpcRoute route) {
         return request -> {
             ServerClient servers = forwarder.servers(request);
@@ -89,6 +90,7 @@ record OperatorRoutes(
         };
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private ApiResponse raftConfiguration(ApiRequest request) throws InterruptedException {
         return request.query().has("stale") && forwarder.servers(request) == serverClient
                 ? ApiResponse.json(request, localRaftConfiguration())

@@ -139,6 +139,7 @@ final class Simulation {
     }
 
     /** An agent process, including the connection state that JGroups would keep. */
+    @SuppressWarnings("AvoidCommonTypeNames") // It simulates a process.
     final class Process {
         final Machine machine;
         final UUID id = new UUID(random.nextLong(), random.nextLong());

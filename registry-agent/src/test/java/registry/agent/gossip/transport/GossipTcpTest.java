@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Test;
 import registry.agent.gossip.TestNode;
 import registry.agent.gossip.encryption.GossipSockets;
 
+@SuppressWarnings("NonAtomicVolatileUpdate") // The test only compares the count with zero.
 class GossipTcpTest {
     /**
      * When a host loses power, its connections stay open at the other end. Once the stale

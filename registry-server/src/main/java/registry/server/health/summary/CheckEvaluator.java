@@ -116,7 +116,7 @@ final class CheckEvaluator {
         String name = instances.iterator().next().service().service();
         Map<HealthCheck, List<String>> causes = new HashMap<>();
         List<CheckSeverity> conditions = new ArrayList<>();
-        Map<Instance, List<HealthCheck>> checksByInstance = new IdentityHashMap<>();
+        var checksByInstance = new IdentityHashMap<Instance, List<HealthCheck>>();
         Set<String> unhealthy = new HashSet<>();
         List<String> failed = new ArrayList<>();
         for (Instance instance : instances) {
