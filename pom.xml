@@ -89,8 +89,20 @@
     <test.timeout>10m</test.timeout>
     <test.junit>-Djunit.jupiter.execution.timeout.default=${test.timeout} -Djunit.jupiter.execution.timeout.thread.mode.default=separate_thread -Djunit.jupiter.execution.timeout.mode=disabled_on_debug</test.junit>
     <test.jvm>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -XX:TieredStopAtLevel=${test.compilerLevel} -XX:MetaspaceSize=128m -Xmx1g</test.jvm>
-    <!-- Enables the default errors of Error Prone and NullAway, and disables their warnings. This must be a single argument. -->
-    <error-prone>-Xplugin:ErrorProne -XepDisableAllWarnings -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</error-prone>
+    <!-- Error Prone's default checks and NullAway. With -Werror, every warning fails `make lint`. This must be a single argument.
+         These checks are off:
+           AddressSelection             reports every literal loopback address
+           AnnotateFormatMethod         helpers such as ApiException.rejected also accept a message that is not a format string
+           ArrayRecordComponent         records carry values and messages as byte[], which avoids copies
+           CanonicalDuration            durations keep the unit of the documentation, such as 72 hours
+           EnumOrdinal                  wire formats and Consul's file formats number their constants by position
+           InlineFormatString           a name makes a long template easier to read
+           LongDoubleConversion         metrics are doubles, and need no more than 53 bits
+           StaticAssignmentOfThrowable  exceptions that serve as signals are created once
+           StringSplitter               recommends Guava, which is not a dependency
+           ThreadPriorityCheck          virtual threads are not preempted, so long computations must yield
+           UndefinedEquals              collections of pending futures rely on identity -->
+    <error-prone>-Xplugin:ErrorProne -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:AddressSelection:OFF -Xep:AnnotateFormatMethod:OFF -Xep:ArrayRecordComponent:OFF -Xep:CanonicalDuration:OFF -Xep:EnumOrdinal:OFF -Xep:InlineFormatString:OFF -Xep:LongDoubleConversion:OFF -Xep:StaticAssignmentOfThrowable:OFF -Xep:StringSplitter:OFF -Xep:ThreadPriorityCheck:OFF -Xep:UndefinedEquals:OFF</error-prone>
   </properties>
 
   <dependencyManagement>
