@@ -77,7 +77,7 @@ class ConsulExportTest {
      */
     private static String encoding(MessageUnpacker in, byte[] all) throws IOException {
         int from = (int) in.getTotalReadBytes();
-        switch (in.getNextFormat().getValueType()) {
+        return switch (in.getNextFormat().getValueType()) {
             case MAP -> {
                 var fields = new TreeMap<String, String>();
                 for (int remaining = in.unpackMapHeader(); remaining > 0; remaining--) {
@@ -85,21 +85,21 @@ class ConsulExportTest {
                     String value = encoding(in, all);
                     fields.put(name, name.matches("(Create|Modify)Index|Hash|Type") ? "" : value);
                 }
-                return fields.toString();
+                yield fields.toString();
             }
             case ARRAY -> {
                 var elements = new ArrayList<String>();
                 for (int remaining = in.unpackArrayHeader(); remaining > 0; remaining--) {
                     elements.add(encoding(in, all));
                 }
-                return elements.toString();
+                yield elements.toString();
             }
             default -> {
                 in.skipValue();
-                return HexFormat.of()
+                yield HexFormat.of()
                         .formatHex(Arrays.copyOfRange(all, from, (int) in.getTotalReadBytes()));
             }
-        }
+        };
     }
 
     @ParameterizedTest

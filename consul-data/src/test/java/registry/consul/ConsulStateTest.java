@@ -48,7 +48,8 @@ class ConsulStateTest {
                         "query", test.text("GET /v1/query", ""),
                         "session_list", test.text("GET /v1/session/list", ""));
         for (Map.Entry<String, String> response : responses.entrySet()) {
-            JsonNode actual = ConsulFiles.comparable(Json.tree(response.getValue().getBytes(UTF_8)));
+            JsonNode actual =
+                    ConsulFiles.comparable(Json.tree(response.getValue().getBytes(UTF_8)));
             assertThat((Object) actual)
                     .as(response.getKey())
                     .isEqualTo(ConsulFiles.recordedResponse(name, response.getKey()));

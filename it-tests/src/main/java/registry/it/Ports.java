@@ -48,7 +48,7 @@ public final class Ports {
             while (block.isWithin(first, last) && block.used < BLOCK_SIZE) {
                 int port = block.first() + block.used++;
                 ServerSocket free = tryBind(port);
-if (free != null) {
+                if (free != null) {
                     close(free);
                     return port;
                 }
@@ -61,7 +61,7 @@ if (free != null) {
     private static Block claim(int first, int last) {
         for (int start = first; start + BLOCK_SIZE - 1 <= last; start += BLOCK_SIZE) {
             ServerSocket guard = tryBind(start);
-if (guard != null) {
+            if (guard != null) {
                 return new Block(guard);
             }
         }

@@ -263,8 +263,8 @@ final class FuzzIT {
                                 knownErrors.stream()
                                                 .anyMatch(text ->
                                                         text.matcher(response.body()).matches())
-                                        || response.body().isEmpty()
-                                                && BAD_ESCAPE.matcher(sent).lookingAt();
+                                        || (response.body().isEmpty()
+                                                && BAD_ESCAPE.matcher(sent).lookingAt());
                         default -> status < 500;
                     };
             return known ? null : status + " \"" + response.body() + "\"";

@@ -162,7 +162,7 @@ final class FuzzInputs {
         boolean blocks = path.contains("index=") || path.contains("hash=");
         boolean destructive =
                 method.equals("DELETE")
-                        || path.contains("/operator/") && !method.equals("GET")
+                        || (path.contains("/operator/") && !method.equals("GET"))
                         || path.contains("/snapshot")
                         // A delete-tree operation would delete all keys if the fuzzer removed or
                         // emptied its key.
@@ -206,7 +206,7 @@ final class FuzzInputs {
     }
 
     private JsonNode mutate(JsonNode node, int depth) {
-        if (depth > 0 && random.nextInt(3) == 0 || !node.isContainerNode() || node.isEmpty()) {
+        if ((depth > 0 && random.nextInt(3) == 0) || !node.isContainerNode() || node.isEmpty()) {
             return oddValue();
         }
         if (node instanceof ObjectNode object) {

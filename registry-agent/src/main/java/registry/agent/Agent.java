@@ -304,7 +304,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         cluster.membership.leave();
         if (storage.keyring.isEnabled()
                 && (config.acl().server().enabled()
-                        || server == null && storage.tokens.isAclEnabled())) {
+                        || (server == null && storage.tokens.isAclEnabled()))) {
             cluster.removeProtectedNode(storage);
         }
         if (server != null) {

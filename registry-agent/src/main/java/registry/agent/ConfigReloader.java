@@ -111,9 +111,9 @@ record ConfigReloader(
         List<WatchDefinition> definitions = next.config().definitions().watches();
         boolean isHealthWatchSkipped =
                 !next.healthWatchErrors().isEmpty()
-                        || watches == null
+                        || (watches == null
                                 && definitions.stream()
-                                        .anyMatch(each -> each.type().equals(HealthWatch.TYPE));
+                                        .anyMatch(each -> each.type().equals(HealthWatch.TYPE)));
         watchWarning.accept(
                 isHealthWatchSkipped
                         ? "notifications are not delivered, because a health watch is misconfigured; see the agent's log"

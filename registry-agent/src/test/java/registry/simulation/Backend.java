@@ -59,7 +59,7 @@ final class Backend {
                     continue;
                 }
                 if (host.isDrainedInCatalog(entry)
-                        || entry.isPassing() && host.isPassingInCatalog()) {
+                        || (entry.isPassing() && host.isPassingInCatalog())) {
                     next.put(entry.app(), host.isDrainedInCatalog(entry));
                 } else if (Boolean.FALSE.equals(servers.get(entry.app()))) {
                     failing.add(entry.app());
@@ -104,12 +104,12 @@ final class Backend {
                         : 0;
 
         boolean hasNoServer = pool.isEmpty() && !key.startsWith("public:");
-        if (isMonitored && (hasNoServer || errorRate > 0 && keepsFailing())) {
+        if (isMonitored && (hasNoServer || (errorRate > 0 && keepsFailing()))) {
             oracle.outage(service);
         } else if (hasNoServer
-                || now - lastFailure < 20
+                || (now - lastFailure < 20
                         && IntStream.of(recentFailures).sum() * 10
-                                > IntStream.of(recentRequests).sum()) {
+                                > IntStream.of(recentRequests).sum())) {
             oracle.possibleOutage(service);
         }
         boolean hasFailedRecently = now - lastFailure < 20 || successesSinceFailure < 400;
@@ -127,8 +127,8 @@ final class Backend {
 
     private boolean keepsFailing() {
         int requests = IntStream.of(recentRequests).sum();
-        return consecutiveFailures >= 5 && lastFailure - firstConsecutiveFailure >= 10
-                || requests >= 20 && IntStream.of(recentFailures).sum() * 4 >= requests;
+        return (consecutiveFailures >= 5 && lastFailure - firstConsecutiveFailure >= 10)
+                || (requests >= 20 && IntStream.of(recentFailures).sum() * 4 >= requests);
     }
 
     private void count(int requests, int failures) {

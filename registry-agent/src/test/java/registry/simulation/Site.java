@@ -96,7 +96,7 @@ final class Site {
             if (host.isOn || host.hasLeft) {
                 continue;
             }
-            if (host.isServer() || !host.isInMaintenance && !host.isMaintenanceRegistered) {
+            if (host.isServer() || (!host.isInMaintenance && !host.isMaintenanceRegistered)) {
                 oracle.risk(host.name, host);
             } else if (host.isInMaintenance != host.isMaintenanceRegistered) {
                 // The maintenance started or ended without a quorum, so the servers cannot know

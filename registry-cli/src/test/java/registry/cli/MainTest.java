@@ -267,6 +267,7 @@ class MainTest {
     }
 
     @Test
+    @SuppressWarnings("InputStreamSlowMultibyteRead") // The input is a few bytes.
     void importKeepsCopyOfStandardInputPrivate() {
         line.on("PUT /v1/kv/cli/a?flags=5", 200, "true");
         byte[] json = pairs("cli/a", 5, "secret").getBytes(StandardCharsets.UTF_8);
@@ -274,7 +275,6 @@ class MainTest {
         var endOfInput =
                 new InputStream() {
                     @Override
-                    @SuppressWarnings("InputStreamSlowMultibyteRead") // The input is a few bytes.
                     public int read() throws IOException {
                         Path temp = Path.of(System.getProperty("java.io.tmpdir"));
                         try (var copies = Files.newDirectoryStream(temp, "registry-import-*")) {

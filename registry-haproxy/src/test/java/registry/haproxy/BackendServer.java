@@ -119,7 +119,7 @@ final class BackendServer implements AutoCloseable {
                     Thread.sleep(delay);
                 }
                 (isCheck ? checks : requests).incrementAndGet();
-                if (text.startsWith("get /slow") || isCheck && stallsChecks) {
+                if (text.startsWith("get /slow") || (isCheck && stallsChecks)) {
                     released.await();
                 }
                 boolean close = text.contains("connection: close");

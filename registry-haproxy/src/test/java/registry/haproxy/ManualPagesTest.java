@@ -33,7 +33,8 @@ class ManualPagesTest {
                         + "COMP_WORDS=(%s)\nCOMP_CWORD=%d\n_registry_haproxy\necho \"${COMPREPLY[@]}\"\n"
                                 .formatted(typed, words.size() - 1);
         Process bash = new ProcessBuilder("bash", "--norc", "-c", script).start();
-        assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8).strip()).isEqualTo(offered);
+        assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8).strip())
+                .isEqualTo(offered);
     }
 
     @Test

@@ -172,8 +172,8 @@ final class RoutingModelTest extends ControllerFixture {
                 .filter(route -> precedence.contains(route.host))
                 .filter(route -> path.equals(route.path) || path.startsWith(route.path + "/"))
                 .min(
-                        Comparator.comparing((Route route) -> precedence.indexOf(route.host))
-                                .thenComparing(route -> -route.path.length()))
+                        Comparator.comparingInt((Route route) -> precedence.indexOf(route.host))
+                                .thenComparingInt(route -> -route.path.length()))
                 .map(Route::service)
                 .orElse(NO_SERVICE);
     }

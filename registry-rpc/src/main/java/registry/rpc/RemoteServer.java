@@ -275,24 +275,27 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             return;
         }
         long startNanos = System.nanoTime();
-        var _ = connection
-                .call(
-                        RpcCodec.STATUS,
-                        ByteArrays.NONE,
-                        (long) STATUS_TIMEOUT_MILLIS + retriableRequests.size(),
-                        0)
-                .whenComplete((bytes, error) -> {
-                    if (error instanceof TimeoutException) {
-                        onTimeout.run();
-                    } else if (error == null) {
-                        try {
-                            onStatus.accept(RpcCodec.status(bytes), System.nanoTime() - startNanos);
-                        } catch (RpcCodec.MalformedFrameException | ApiException e) {
-                            // Ignore the error. If it persists, the next request to this server
-                            // reports it.
-                        }
-                    }
-                });
+        var _ =
+                connection
+                        .call(
+                                RpcCodec.STATUS,
+                                ByteArrays.NONE,
+                                (long) STATUS_TIMEOUT_MILLIS + retriableRequests.size(),
+                                0)
+                        .whenComplete((bytes, error) -> {
+                            if (error instanceof TimeoutException) {
+                                onTimeout.run();
+                            } else if (error == null) {
+                                try {
+                                    onStatus.accept(
+                                            RpcCodec.status(bytes), System.nanoTime() - startNanos);
+                                } catch (RpcCodec.MalformedFrameException | ApiException e) {
+                                    // Ignore the error. If it persists, the next request to this
+                                    // server
+                                    // reports it.
+                                }
+                            }
+                        });
     }
 
     /**

@@ -203,7 +203,9 @@ public final class RpcCodec {
             // Advance the position first, so that an out-of-range length fails before any memory
             // is allocated.
             in.position(from + length);
-            strings.add(new String(in.array(), in.arrayOffset() + from, length, StandardCharsets.UTF_8));
+            strings.add(
+                    new String(
+                            in.array(), in.arrayOffset() + from, length, StandardCharsets.UTF_8));
         }
         return strings;
     }

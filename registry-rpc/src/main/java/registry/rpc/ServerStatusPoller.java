@@ -210,18 +210,20 @@ public final class ServerStatusPoller implements AutoCloseable {
                 return;
             }
 
-            var _ = connection
-                    .call(STATUS, requestBody, REQUEST_TIMEOUT_MILLIS, 0)
-                    .thenAccept(body -> receive(connection, Json.read(body, ServerStatus.class)))
-                    .whenComplete((_, error) -> {
-                        awaited.compareAndSet(connection, null);
-                        if (error != null) {
-                            log.debug(
-                                    "failed to request server status: address={} error=\"{}\"",
-                                    connection.host(),
-                                    error.toString());
-                        }
-                    });
+            var _ =
+                    connection
+                            .call(STATUS, requestBody, REQUEST_TIMEOUT_MILLIS, 0)
+                            .thenAccept(body ->
+                                    receive(connection, Json.read(body, ServerStatus.class)))
+                            .whenComplete((_, error) -> {
+                                awaited.compareAndSet(connection, null);
+                                if (error != null) {
+                                    log.debug(
+                                            "failed to request server status: address={} error=\"{}\"",
+                                            connection.host(),
+                                            error.toString());
+                                }
+                            });
         }
 
         private void receive(PeerConnection connection, ServerStatus status) {

@@ -177,10 +177,10 @@ public final class Server implements ServerClient, AutoCloseable {
                 R result = log.propose(op);
                 if (isNewAgentNode
                         || op instanceof RestoreOp.Commit
-                        || op instanceof CatalogOp.Deregister(CatalogDeregistration target)
+                        || (op instanceof CatalogOp.Deregister(CatalogDeregistration target)
                                 && target.serviceId().isEmpty()
                                 && (target.checkId().isEmpty()
-                                        || target.checkId().equals(HealthCheck.SERF_HEALTH))) {
+                                        || target.checkId().equals(HealthCheck.SERF_HEALTH)))) {
                     leader.wake();
                 }
                 return result;

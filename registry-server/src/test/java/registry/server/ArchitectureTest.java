@@ -136,9 +136,10 @@ class ArchitectureTest {
                             describe(
                                     "are sockets",
                                     type ->
-                                            type.getName().startsWith("java.net.Socket")
+                                            (type.getName().startsWith("java.net.Socket")
                                                             && !type.getName().contains("Address")
-                                                            && !type.getName().endsWith("Exception")
+                                                            && !type.getName()
+                                                                    .endsWith("Exception"))
                                                     || type.getName()
                                                             .equals("java.net.ServerSocket")
                                                     || type.getName()

@@ -122,7 +122,7 @@ final class ExtremeJson {
     static String quote(String text) {
         var json = new StringBuilder("\"");
         for (int i = 0; i < text.length(); i++) {
-char c = text.charAt(i);
+            char c = text.charAt(i);
             if (c < ' ' || c > '~' || c == '"' || c == '\\') {
                 json.append("\\u%04x".formatted((int) c));
             } else {

@@ -301,7 +301,7 @@ class ExtremeValuesTest {
             var neverSucceeded = new TreeSet<>(test.server.handlers().names());
             neverSucceeded.removeAll(NEVER_SUCCEED);
             for (int round = 0;
-                    round < MIN_ROUNDS || round < MAX_ROUNDS && !neverSucceeded.isEmpty();
+                    round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverSucceeded.isEmpty());
                     round++) {
                 List<ServerRoute<?>> writes =
                         routes.stream()
@@ -452,7 +452,7 @@ class ExtremeValuesTest {
             types.forEach(type -> neverApplied.add(type.opClass()));
             long number = 0;
             for (int round = 0;
-                    round < MIN_ROUNDS || round < MAX_ROUNDS && !neverApplied.isEmpty();
+                    round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverApplied.isEmpty());
                     round++) {
                 for (int i = 0; i < 8 * types.size(); i++) {
                     // Start with one valid command of each type. ACLs can be bootstrapped only

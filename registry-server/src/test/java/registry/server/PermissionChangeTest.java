@@ -189,7 +189,7 @@ class PermissionChangeTest {
                 String body = new String(reply.body(), UTF_8);
                 boolean settled = before % 2 == 0 && before == epoch.get();
                 if (body.contains(tokenIndex == 0 ? "\"two\"" : "\"one\"")
-                        || body.contains("\"shared\"") && (tokenIndex == 1 || settled)) {
+                        || (body.contains("\"shared\"") && (tokenIndex == 1 || settled))) {
                     leaks.add(method + " " + name + " " + tokenIndex + ": " + body);
                 }
             }

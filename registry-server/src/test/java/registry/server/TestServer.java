@@ -85,7 +85,8 @@ public final class TestServer implements AutoCloseable {
             put(name, address, rpcPort, state, "");
         }
 
-        public void put(String name, String address, int rpcPort, MembershipView.State state, String id) {
+        public void put(
+                String name, String address, int rpcPort, MembershipView.State state, String id) {
             put(name, address, rpcPort, state, id, Map.of());
         }
 

@@ -38,7 +38,7 @@ record GoValue(String path, JsonNode json) {
 
     private static boolean isUnset(JsonNode value) {
         return Json.isZero(value)
-                || value.isObject() && value.valueStream().allMatch(GoValue::isUnset);
+                || (value.isObject() && value.valueStream().allMatch(GoValue::isUnset));
     }
 
     /**

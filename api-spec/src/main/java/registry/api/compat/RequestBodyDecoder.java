@@ -229,13 +229,14 @@ public final class RequestBodyDecoder {
         }
         if (part.nullable()) {
             Object read = value == null ? "" : value.as(part.type());
-            return EMPTY_VALUES.contains(read) || read instanceof byte[] bytes && bytes.length == 0
+            return EMPTY_VALUES.contains(read)
+                            || (read instanceof byte[] bytes && bytes.length == 0)
                     ? null
                     : read;
         }
         // Go clients encode an unset struct as an object in which every field has its zero value.
         // Treat such an object as a missing field.
-        return value == null || part.isRecord() && value.isUnset()
+        return value == null || (part.isRecord() && value.isUnset())
                 ? part.defaultValue()
                 : value.as(part.type());
     }

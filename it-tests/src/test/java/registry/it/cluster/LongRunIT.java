@@ -218,24 +218,28 @@ final class LongRunIT {
 
     private void scheduleEvery(long millis, String description, Request request) {
         var number = new AtomicInteger();
-        var _ = scheduler.scheduleAtFixedRate(
-                () -> {
-                    String failure;
-                    try {
-                        var response = request.send(number.getAndIncrement());
-                        failure = response.isOk() ? "" : response.status() + " " + response.text();
-                    } catch (IOException | RuntimeException e) {
-                        failure = e.toString();
-                    } catch (InterruptedException e) {
-                        return;
-                    }
-                    if (!failure.isEmpty()) {
-                        failures.merge(description + ": " + failure, 1, Integer::sum);
-                    }
-                },
-                0,
-                millis,
-                TimeUnit.MILLISECONDS);
+        var _ =
+                scheduler.scheduleAtFixedRate(
+                        () -> {
+                            String failure;
+                            try {
+                                var response = request.send(number.getAndIncrement());
+                                failure =
+                                        response.isOk()
+                                                ? ""
+                                                : response.status() + " " + response.text();
+                            } catch (IOException | RuntimeException e) {
+                                failure = e.toString();
+                            } catch (InterruptedException e) {
+                                return;
+                            }
+                            if (!failure.isEmpty()) {
+                                failures.merge(description + ": " + failure, 1, Integer::sum);
+                            }
+                        },
+                        0,
+                        millis,
+                        TimeUnit.MILLISECONDS);
     }
 
     private static RegistryClient.Response put(Node node, String path, String body) {

@@ -136,7 +136,7 @@ final class AgentConfigurationPage {
                                 columns.get(6)));
             }
         }
-        settings.sort(Comparator.comparing(Setting::rank).thenComparing(Setting::key));
+        settings.sort(Comparator.comparingInt(Setting::rank).thenComparing(Setting::key));
         keys = settings.stream().map(Setting::key).collect(Collectors.toSet());
     }
 

@@ -123,13 +123,15 @@ record ChangeScenarios(HaproxyEnvironment site) {
             load.runFor(Duration.ofMillis(500));
             Duration cpuBefore = site.registryHaproxyStats().cpu();
             long startNanos = System.nanoTime();
-            var _ = scheduler.scheduleAtFixedRate(
-                    () ->
-                            site.updateCheck(
-                                    victim, flips.getAndIncrement() % 2 == 0 ? "fail" : "pass"),
-                    0,
-                    1_000_000 / hertz,
-                    TimeUnit.MICROSECONDS);
+            var _ =
+                    scheduler.scheduleAtFixedRate(
+                            () ->
+                                    site.updateCheck(
+                                            victim,
+                                            flips.getAndIncrement() % 2 == 0 ? "fail" : "pass"),
+                            0,
+                            1_000_000 / hertz,
+                            TimeUnit.MICROSECONDS);
             load.runFor(time);
             scheduler.shutdown();
             if (!scheduler.awaitTermination(WAIT_SECONDS, TimeUnit.SECONDS)) {

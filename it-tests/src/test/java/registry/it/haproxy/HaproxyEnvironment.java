@@ -113,11 +113,12 @@ final class HaproxyEnvironment implements AutoCloseable {
             site.startHaproxy();
             site.awaitServing();
             long intervalMillis = reloadInterval.toMillis();
-            var _ = site.backgroundReloader.scheduleWithFixedDelay(
-                    () -> site.socket.reload(),
-                    intervalMillis,
-                    intervalMillis,
-                    TimeUnit.MILLISECONDS);
+            var _ =
+                    site.backgroundReloader.scheduleWithFixedDelay(
+                            () -> site.socket.reload(),
+                            intervalMillis,
+                            intervalMillis,
+                            TimeUnit.MILLISECONDS);
         } catch (RuntimeException | Error e) {
             String logs = site.logs();
             site.close();

@@ -185,7 +185,7 @@ final class HaproxySoakIT {
     private void deploy(String service) throws IOException {
         List<EchoBackend> running = instancesOf(service);
         if (running.size() == MIN_INSTANCES
-                || running.size() < MAX_INSTANCES && random.nextBoolean()) {
+                || (running.size() < MAX_INSTANCES && random.nextBoolean())) {
             addInstance(service);
         }
         if (random.nextInt(3) == 0) {

@@ -129,24 +129,25 @@ record ScaleScenarios(
         var done = new CountDownLatch(changes);
         var next = new AtomicInteger();
         try (var scheduler = Executors.newSingleThreadScheduledExecutor()) {
-            var _ = scheduler.scheduleAtFixedRate(
-                    () -> {
-                        int number = next.getAndIncrement();
-                        if (number < changes) {
-                            Thread.startVirtualThread(() -> {
-                                try {
-                                    lags.add(change(number, removed));
-                                } catch (InterruptedException e) {
-                                    Thread.currentThread().interrupt();
-                                } finally {
-                                    done.countDown();
+            var _ =
+                    scheduler.scheduleAtFixedRate(
+                            () -> {
+                                int number = next.getAndIncrement();
+                                if (number < changes) {
+                                    Thread.startVirtualThread(() -> {
+                                        try {
+                                            lags.add(change(number, removed));
+                                        } catch (InterruptedException e) {
+                                            Thread.currentThread().interrupt();
+                                        } finally {
+                                            done.countDown();
+                                        }
+                                    });
                                 }
-                            });
-                        }
-                    },
-                    0,
-                    1_000_000 / perSecond,
-                    TimeUnit.MICROSECONDS);
+                            },
+                            0,
+                            1_000_000 / perSecond,
+                            TimeUnit.MICROSECONDS);
             if (!done.await(time.toSeconds() * 3 + 90, TimeUnit.SECONDS)) {
                 throw new IllegalStateException(
                         done.getCount() + " changes did not complete in time");

@@ -177,9 +177,9 @@ final class TrafficAudit {
         Instant drainedBefore = Instant.now().minus(drain);
         Period period = withheld.get(message.peer());
         return leftAt.getOrDefault(message.peer(), Instant.MAX).isBefore(drainedBefore)
-                || period != null
+                || (period != null
                         && period.from().isBefore(drainedBefore)
-                        && period.to().plus(REMOVAL_MARGIN).isAfter(message.connected())
+                        && period.to().plus(REMOVAL_MARGIN).isAfter(message.connected()))
                 || renames.stream()
                         .anyMatch(rename ->
                                 rename.service().equals(message.service())

@@ -44,7 +44,7 @@ record ProxyEnvironment(String http, String https, List<String> noProxy) {
                 proxy.isEmpty()
                         || host.isEmpty()
                         || host.equals("localhost")
-                        || address != null && address.isLoopbackAddress()
+                        || (address != null && address.isLoopbackAddress())
                         || noProxy.stream()
                                 .anyMatch(each ->
                                         matches(each.strip(), host, address, server.port()));

@@ -304,11 +304,11 @@ record AddressTemplate(String key, HostDefaults host) {
                         case "private" ->
                                 Comparator.comparing(candidate -> !isIn(RFC_6890, candidate));
                         case "size" ->
-                                Comparator.comparing(candidate ->
+                                Comparator.comparingInt(candidate ->
                                         candidate.bits()
                                                 - candidate.address().getAddress().length * 8);
                         case "type" ->
-                                Comparator.comparing(
+                                Comparator.comparingInt(
                                         candidate -> candidate.address().getAddress().length);
                         default -> throw unknown(key);
                     };

@@ -38,7 +38,7 @@ public record LoadedConfig(
         return changes(next)
                 .filter(setting ->
                         setting.effect() == Effect.STARTUP
-                                || addsTls && RPC_TLS_KEY.matcher(setting.path()).matches())
+                                || (addsTls && RPC_TLS_KEY.matcher(setting.path()).matches()))
                 .map(Setting::path)
                 .toList();
     }

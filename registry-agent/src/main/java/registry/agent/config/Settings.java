@@ -155,7 +155,8 @@ record Settings(ObjectNode tree, Section section) {
         for (Setting setting : SettingsTable.settings(section)) {
             String key = setting.name();
             boolean isSet = has(key);
-            if (setting.effect() == Effect.IGNORED || !isSet && setting.defaultValue().isEmpty()) {
+            if (setting.effect() == Effect.IGNORED
+                    || (!isSet && setting.defaultValue().isEmpty())) {
                 continue;
             }
             String name = ConsulNamingStrategy.of(key);

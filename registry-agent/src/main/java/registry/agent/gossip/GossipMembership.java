@@ -382,12 +382,13 @@ public final class GossipMembership implements Membership {
                 && requester != null
                 && requester.socketAddress() != null) {
             List<InetSocketAddress> to = List.of(requester.socketAddress());
-            var _ = keyrings.onRequest(message.keyringRequest())
-                    .thenAccept(response ->
-                            protocol.sendMessage(
-                                    to,
-                                    GossipMessage.keyringResponse(response)
-                                            .to(List.of(requester.id()))));
+            var _ =
+                    keyrings.onRequest(message.keyringRequest())
+                            .thenAccept(response ->
+                                    protocol.sendMessage(
+                                            to,
+                                            GossipMessage.keyringResponse(response)
+                                                    .to(List.of(requester.id()))));
         }
     }
 

@@ -83,6 +83,6 @@ final class AllowedHosts {
         String last = name.substring(name.lastIndexOf('.') + 1);
         return name.startsWith("[")
                 || name.indexOf(':') >= 0
-                || !last.isEmpty() && Character.isDigit(last.charAt(0));
+                || (!last.isEmpty() && Character.isDigit(last.charAt(0)));
     }
 }

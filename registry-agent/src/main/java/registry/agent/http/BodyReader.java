@@ -65,9 +65,9 @@ final class BodyReader {
     static boolean hasBody(Request request) {
         long contentLength = contentLength(request);
         return contentLength > 0
-                || contentLength < 0
+                || (contentLength < 0
                         && (DisconnectWatch.isHttp2(request)
-                                || request.getHeaders().contains(HttpHeader.TRANSFER_ENCODING));
+                                || request.getHeaders().contains(HttpHeader.TRANSFER_ENCODING)));
     }
 
     /**

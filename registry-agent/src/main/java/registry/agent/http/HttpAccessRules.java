@@ -65,10 +65,10 @@ final class HttpAccessRules {
         String host = hostOf(headers);
         boolean allowed =
                 hosts.isAllowed(host)
-                        || !BrowserDetector.isBrowser(headers)
+                        || (!BrowserDetector.isBrowser(headers)
                                 && (client == null
                                         || !client.isLoopbackAddress()
-                                        || AllowedHosts.isPrivate(host));
+                                        || AllowedHosts.isPrivate(host)));
         return allowed
                 ? null
                 : "Host \""

@@ -246,10 +246,10 @@ final class CatalogSync implements AutoCloseable {
 
     private boolean couldOvertake(Push push) {
         return push.checkIds().stream().anyMatch(checksInFlight::contains)
-                || push.node() != null
+                || (push.node() != null
                         && inFlight.values().stream()
                                 .anyMatch(other ->
-                                        other.node() != null && !other.node().equals(push.node()));
+                                        other.node() != null && !other.node().equals(push.node())));
     }
 
     private void takeLocalChanges() {
@@ -404,9 +404,9 @@ final class CatalogSync implements AutoCloseable {
                 Push push = inFlight.get(group);
                 boolean isServicePending =
                         copy.isServiceUnconfirmed(group)
-                                || push != null
+                                || (push != null
                                         && push.remaining().stream()
-                                                .anyMatch(CatalogWrite::changesService);
+                                                .anyMatch(CatalogWrite::changesService));
                 localTables.mergeFromCatalog(group, copy.entry(group), isServicePending);
             }
         }

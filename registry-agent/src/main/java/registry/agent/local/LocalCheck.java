@@ -191,7 +191,7 @@ final class LocalCheck {
      * @return the changes, or null if the result was ignored
      */
     @Nullable Update updateStatus(String status, String output, boolean isTtlUpdate, Clock clock) {
-        if (removed || ttl != null && !isTtlUpdate && !ttl.isExpired()) {
+        if (removed || (ttl != null && !isTtlUpdate && !ttl.isExpired())) {
             return null;
         }
         if (ttl != null && isTtlUpdate) {

@@ -365,8 +365,9 @@ public final class LocalState implements AutoCloseable {
             // On a client agent, start the fsync now, so that it runs in parallel with the push to
             // the catalog. A server does not need this, because the push causes an fsync of the
             // Raft log, which also covers this write.
-            var _ = CompletableFuture.runAsync(
-                    () -> store.sync(applied.write()), Thread::startVirtualThread);
+            var _ =
+                    CompletableFuture.runAsync(
+                            () -> store.sync(applied.write()), Thread::startVirtualThread);
         }
         push(applied.groups());
         store.sync(applied.write());

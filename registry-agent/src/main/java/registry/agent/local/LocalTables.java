@@ -250,8 +250,8 @@ final class LocalTables {
         String qualifiedId = CheckIds.qualifiedId(definition);
         LocalCheck other = checks.get(definition.id());
         LocalCheck renamed = checks.get(qualifiedId);
-        return renamed != null && renamed.belongsTo(definition.serviceId())
-                        || other != null && !other.belongsTo(definition.serviceId())
+        return (renamed != null && renamed.belongsTo(definition.serviceId()))
+                        || (other != null && !other.belongsTo(definition.serviceId()))
                 ? definition.withIdentity(qualifiedId, definition.name(), definition.serviceId())
                 : definition;
     }
@@ -315,13 +315,13 @@ final class LocalTables {
                 LocalCheck check = entry(checkId);
                 boolean removable =
                         replace
-                                || registrant.isReload()
+                                || (registrant.isReload()
                                         && check.embedded
-                                        && check.source == source;
+                                        && check.source == source);
                 if (isTakeover
-                        || removable
+                        || (removable
                                 && !embeddedIds.contains(group(checkId))
-                                && check.source != LocalState.Source.MAINTENANCE) {
+                                && check.source != LocalState.Source.MAINTENANCE)) {
                     changeSet.removed().add(remove(check));
                 } else {
                     entry.checkIds.add(checkId);

@@ -389,7 +389,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         protected void append(ILoggingEvent event) {
             String logger = event.getLoggerName();
             if (!event.getLevel().isGreaterOrEqual(threshold(logger, level))
-                    || logger.startsWith(JETTY) && !event.getLevel().isGreaterOrEqual(Level.WARN)) {
+                    || (logger.startsWith(JETTY)
+                            && !event.getLevel().isGreaterOrEqual(Level.WARN))) {
                 return;
             }
             lines.accept(line(event, json));

@@ -190,7 +190,7 @@ public final class ProblemTracker {
         if (problem != null) {
             boolean isDown = incident.symptoms().stream().anyMatch(Symptom::outage);
             problem.symptoms().stream()
-                    .filter(each -> reported.contains(each) || isDown && !each.outage())
+                    .filter(each -> reported.contains(each) || (isDown && !each.outage()))
                     .forEach(incident.symptoms()::add);
         }
     }
@@ -232,8 +232,8 @@ public final class ProblemTracker {
             boolean isOutage = unreported.stream().anyMatch(Symptom::outage);
             // A risk waits for an unconfirmed outage, so that the two cause only one message.
             if (unreported.stream().anyMatch(each -> each.outage() == isOutage && hasLasted(each))
-                    || unreported.stream().anyMatch(this::isRecentNodeFailure)
-                            && affectsAny(problem, newlyDown)) {
+                    || (unreported.stream().anyMatch(this::isRecentNodeFailure)
+                            && affectsAny(problem, newlyDown))) {
                 Incident known = incidents.get(id);
                 ProblemText text = ProblemText.of(problem);
                 changes.add(

@@ -218,7 +218,7 @@ public class RpcClient extends RetryingServerClient {
 
     /** Returns whether the next round probes every server. */
     boolean probesAll(boolean idle) {
-        return !idle && pendingCalls() > 0 || leader().isEmpty();
+        return (!idle && pendingCalls() > 0) || leader().isEmpty();
     }
 
     @Override

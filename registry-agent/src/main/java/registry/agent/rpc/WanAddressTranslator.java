@@ -20,7 +20,7 @@ public record WanAddressTranslator(ServerClient serverClient) implements ServerC
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         boolean isRemote = !request.datacenter().isEmpty();
-        return (isRemote && request.route().has(RouteFlag.ADDRESSES)
+        return ((isRemote && request.route().has(RouteFlag.ADDRESSES))
                         || request.route() == QueryEndpoint.EXECUTE)
                 ? translated(serverClient.call(request.streamed(false)), isRemote, request.pretty())
                 : serverClient.call(request);

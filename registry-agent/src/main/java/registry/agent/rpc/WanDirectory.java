@@ -265,7 +265,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         boolean isComplete =
                 !datacenterByAddress.isEmpty()
                         && datacenterByAddress.keySet().containsAll(discoveryDialers.keySet());
-        return isComplete || !isStarting && !clients.isEmpty()
+        return isComplete || (!isStarting && !clients.isEmpty())
                 ? null
                 : new ApiException(
                         isStarting ? ApiException.Kind.NO_LEADER : ApiException.Kind.UNREACHABLE,

@@ -618,7 +618,10 @@ class HttpCheckTest {
                     byte[] requestBytes = new byte[1000];
                     connectRequest.complete(
                             new String(
-                                    requestBytes, 0, client.getInputStream().read(requestBytes), UTF_8));
+                                    requestBytes,
+                                    0,
+                                    client.getInputStream().read(requestBytes),
+                                    UTF_8));
                     client.getOutputStream().write("HTTP/1.1 200 OK\r\n\r\n".getBytes(UTF_8));
                     Thread.startVirtualThread(() -> copy(upstream, client));
                     copy(client, upstream);

@@ -102,7 +102,7 @@ class ConfigFuzzTest {
     }
 
     private static JsonNode value(Random random, ValueType valueType, int depth) {
-        if (depth > 0 && random.nextInt(12) == 0 || depth > 4) {
+        if ((depth > 0 && random.nextInt(12) == 0) || depth > 4) {
             return arbitraryValue(random, depth);
         }
         JsonNodeFactory json = JsonNodeFactory.instance;

@@ -280,8 +280,8 @@ class CatalogSyncSimulationTest {
             versions(requested.service(), requested.checks())
                     .forEach((id, entryVersion) -> {
                         if (existsLocallySince(id, requestedVersion - 1)
-                                || existsLocallySince(id, entryVersion)
-                                        && version == requestedVersion) {
+                                || (existsLocallySince(id, entryVersion)
+                                        && version == requestedVersion)) {
                             assertThat(written.getOrDefault(id, 0))
                                     .as("version of %s after its push", id)
                                     .isGreaterThanOrEqualTo(entryVersion);

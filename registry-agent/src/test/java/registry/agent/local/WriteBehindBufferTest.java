@@ -23,7 +23,9 @@ class WriteBehindBufferTest {
                 });
 
         for (byte value = 0; value <= 100; value++) {
-            var _ = buffer.submit(Map.of("result", new byte[] {value}, "removed", new byte[] {value}));
+            var _ =
+                    buffer.submit(
+                            Map.of("result", new byte[] {value}, "removed", new byte[] {value}));
             buffer.flushUnlessStalled(Duration.ofMillis(1));
         }
         CompletableFuture<Long> last = buffer.submit(Collections.singletonMap("removed", null));

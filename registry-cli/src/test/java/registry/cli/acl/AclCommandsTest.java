@@ -128,8 +128,17 @@ class AclCommandsTest {
                                         "-meta")
                                 .out())
                 .isEqualTo(
-                        "ID:           5c2ae66b\nName:         kvp\nDescription:  d\nDatacenters:  \n"
-                                + "Hash:         00ff\nCreate Index: 1\nModify Index: 2\nRules:\nacl = \"read\"\n");
+                        """
+                        ID:           5c2ae66b
+                        Name:         kvp
+                        Description:  d
+                        Datacenters: \s
+                        Hash:         00ff
+                        Create Index: 1
+                        Modify Index: 2
+                        Rules:
+                        acl = "read"
+                        """);
         assertThat(line.run("acl", "policy", "list").out())
                 .isEqualTo(
                         "kvp:\n   ID:           5c2ae66b\n   Description:  d\n   Datacenters:  \n");

@@ -142,10 +142,10 @@ public final class CompiledPolicy {
     @Override
     public boolean equals(@Nullable Object other) {
         return this == other
-                || other instanceof CompiledPolicy rules
+                || (other instanceof CompiledPolicy rules
                         && hashCode() == rules.hashCode()
                         && warnModeAccessor.equals(rules.warnModeAccessor)
-                        && resources.equals(rules.resources);
+                        && resources.equals(rules.resources));
     }
 
     @Override
@@ -170,7 +170,7 @@ public final class CompiledPolicy {
         private static Rule stronger(Rule a, Rule b) {
             boolean first =
                     a.access() == AccessLevel.DENY
-                            || b.access() != AccessLevel.DENY && a.access().includes(b.access());
+                            || (b.access() != AccessLevel.DENY && a.access().includes(b.access()));
             return first ? a : b;
         }
 

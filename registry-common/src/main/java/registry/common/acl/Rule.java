@@ -93,7 +93,7 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
             Resource resource = Resource.of(kind).orElse(null);
             if (UNSUPPORTED_RESOURCES.contains(keyword)) {
                 access(Resource.OPERATOR, "", value);
-            } else if (resource == null || prefix && !resource.isNamed()) {
+            } else if (resource == null || (prefix && !resource.isNamed())) {
                 unknown.accept(keyword);
             } else if (!resource.isNamed()) {
                 rules.add(new Rule(resource, true, "", access(resource, "", value)));
@@ -138,7 +138,7 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
         private static AccessLevel access(Resource resource, String name, JsonNode value) {
             String keyword = value.asText();
             AccessLevel access = AccessLevel.of(keyword).orElse(null);
-            if (access == null || access == AccessLevel.LIST && resource != Resource.KEY) {
+            if (access == null || (access == AccessLevel.LIST && resource != Resource.KEY)) {
                 throw ApiException.rejected(
                         "Invalid %s policy: \"%s\"%s; expected read, write%s or deny",
                         resource,

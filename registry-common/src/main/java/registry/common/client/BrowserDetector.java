@@ -31,11 +31,11 @@ public final class BrowserDetector {
         String userAgent = headers.apply("User-Agent");
         return headers.apply("Origin") != null
                 || headers.apply("Sec-Fetch-Site") != null
-                || headers.apply("Accept-Language") != null
-                        && headers.apply("Sec-Fetch-Mode") == null
-                || userAgent != null
+                || (headers.apply("Accept-Language") != null
+                        && headers.apply("Sec-Fetch-Mode") == null)
+                || (userAgent != null
                         && userAgent.startsWith("Mozilla/")
-                        && !isPowerShell(userAgent);
+                        && !isPowerShell(userAgent));
     }
 
     /**

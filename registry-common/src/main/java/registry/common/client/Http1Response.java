@@ -69,8 +69,8 @@ public final class Http1Response {
             String name = line.substring(0, Math.max(0, colon)).strip();
             if (colon > 0
                     && (!isBrief
-                            || BRIEF_HEADERS.contains(name.toLowerCase(Locale.ROOT))
-                                    && !headers.containsKey(name))) {
+                            || (BRIEF_HEADERS.contains(name.toLowerCase(Locale.ROOT))
+                                    && !headers.containsKey(name)))) {
                 headers.computeIfAbsent(name, _ -> new ArrayList<>())
                         .add(line.substring(colon + 1).strip());
             }

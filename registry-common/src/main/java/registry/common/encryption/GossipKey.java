@@ -79,8 +79,7 @@ public final class GossipKey {
     }
 
     @Override
-    @SuppressWarnings("InconsistentHashCode") // The ID is derived from the key.
     public int hashCode() {
-        return Long.hashCode(id);
+        return Arrays.hashCode(raw);
     }
 }

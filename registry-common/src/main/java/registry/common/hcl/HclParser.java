@@ -137,7 +137,7 @@ public final class HclParser {
             case '{' -> object();
             case '[' -> list();
             default -> {
-                if (first == '-' || first >= '0' && first <= '9') {
+                if (first == '-' || (first >= '0' && first <= '9')) {
                     yield number(start, take(WORD));
                 }
                 String word = take(WORD);

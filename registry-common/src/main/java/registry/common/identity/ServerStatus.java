@@ -147,7 +147,7 @@ public record ServerStatus(
                 .filter(other -> !other.raft.leader().equals(raft.leader()))
                 .filter(other ->
                         other.hasQuorumAmong(others)
-                                || isSoleVoter() && other.raft.lastIndex() > maxSharedIndex)
+                                || (isSoleVoter() && other.raft.lastIndex() > maxSharedIndex))
                 .toList();
     }
 

@@ -41,9 +41,9 @@ public final class PercentEncoding {
      * Returns whether a character is an ASCII letter, an ASCII digit, or one of {@code allowed}.
      */
     static boolean isPlain(int c, String allowed) {
-        return c >= 'a' && c <= 'z'
-                || c >= 'A' && c <= 'Z'
-                || c >= '0' && c <= '9'
+        return (c >= 'a' && c <= 'z')
+                || (c >= 'A' && c <= 'Z')
+                || (c >= '0' && c <= '9')
                 || allowed.indexOf(c) >= 0;
     }
 

@@ -216,7 +216,7 @@ public final class ClientTls {
                         || failure instanceof UnknownHostException
                         || failure instanceof SocketTimeoutException;
         boolean rejected = TlsError.ALERT_RECEIVED.matches(failure);
-        if (unreachable || accepted && !rejected) {
+        if (unreachable || (accepted && !rejected)) {
             return null;
         }
         Current last = current;

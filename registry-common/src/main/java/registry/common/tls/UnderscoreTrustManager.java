@@ -52,7 +52,7 @@ final class UnderscoreTrustManager extends X509ExtendedTrustManager {
     private static boolean matches(String pattern, String name) {
         int firstDot = name.indexOf('.');
         return pattern.equalsIgnoreCase(name)
-                || firstDot > 0 && pattern.equalsIgnoreCase("*" + name.substring(firstDot));
+                || (firstDot > 0 && pattern.equalsIgnoreCase("*" + name.substring(firstDot)));
     }
 
     @Override

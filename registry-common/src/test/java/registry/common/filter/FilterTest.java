@@ -252,22 +252,22 @@ class FilterTest {
     }
 
     private static boolean unary(Random random, StringBuilder out, int depth) {
-        switch (depth == 0 ? 3 : random.nextInt(6)) {
+        return switch (depth == 0 ? 3 : random.nextInt(6)) {
             case 0 -> {
                 out.append("not ");
-                return !unary(random, out, depth - 1);
+                yield !unary(random, out, depth - 1);
             }
             case 1 -> {
                 out.append('(');
                 boolean value = or(random, out, Math.min(depth - 1, 1));
                 out.append(')');
-                return value;
+                yield value;
             }
             default -> {
                 boolean value = random.nextBoolean();
                 out.append(value ? "Port == 8000" : "Service == no");
-                return value;
+                yield value;
             }
-        }
+        };
     }
 }

@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 class AsyncLogStreamTest {
-    private static final byte[] LINE = ("line\n").getBytes(UTF_8);
+    private static final byte[] LINE = "line\n".getBytes(UTF_8);
 
     /** An output stream that blocks each write until the test releases a permit. */
     private static final class BlockingSink extends OutputStream {

@@ -158,8 +158,8 @@ final class CachedService {
         }
         retain(endpoint ->
                 response.failing().contains(endpoint)
-                        || (indexWentBackward || deregisteredSince != null)
-                                && !response.unselected().contains(endpoint));
+                        || ((indexWentBackward || deregisteredSince != null)
+                                && !response.unselected().contains(endpoint)));
         return isFirst;
     }
 
@@ -233,7 +233,7 @@ final class CachedService {
         if (!isKnown()) {
             return Optional.empty();
         }
-        if (emptySince != null && !now.isBefore(emptySince.plus(service.onEmpty()))
+        if ((emptySince != null && !now.isBefore(emptySince.plus(service.onEmpty())))
                 || isDeregistered(now)) {
             return Optional.of(List.of());
         }

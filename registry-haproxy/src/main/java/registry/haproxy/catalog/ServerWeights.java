@@ -75,8 +75,8 @@ public final class ServerWeights {
         List<DesiredServer> withheld = new ArrayList<>();
         for (DesiredServer instance : instances) {
             if (percentages[instance.subset()] > 0
-                    || !others.contains(Health.UP)
-                            && (!isExpected || state.apply(instance) != Health.ABSENT)) {
+                    || (!others.contains(Health.UP)
+                            && (!isExpected || state.apply(instance) != Health.ABSENT))) {
                 served.add(instance);
             } else if (instance.takesRequests()) {
                 withheld.add(instance.withWeight(1));

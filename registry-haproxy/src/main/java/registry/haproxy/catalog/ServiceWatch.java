@@ -247,9 +247,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 client.send("POST", "/v1/internal/acl/authorize", body, REQUEST_TIMEOUT);
         // The agent responds with 401 if ACLs are disabled.
         return response.status() == 401
-                || response.isOk()
+                || (response.isOk()
                         && Stream.of(Json.read(response.body(), Decision[].class))
-                                .allMatch(Decision::allow);
+                                .allMatch(Decision::allow));
     }
 
     private void resolveAndPublish(Response response) throws InterruptedException {

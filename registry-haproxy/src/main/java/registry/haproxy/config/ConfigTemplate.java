@@ -55,7 +55,7 @@ public record ConfigTemplate(String text) {
         for (String line : text.split("\n", -1)) {
             lineNumber++;
             String location = file + ":" + lineNumber + ": ";
-            if (line.chars().anyMatch(c -> c < ' ' && c != '\t' || c == 127)) {
+            if (line.chars().anyMatch(c -> (c < ' ' && c != '\t') || c == 127)) {
                 problems.add(location + "control characters are not allowed");
                 continue;
             }

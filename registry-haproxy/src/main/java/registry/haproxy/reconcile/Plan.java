@@ -155,7 +155,7 @@ public final class Plan {
         boolean hidesWriter =
                 seen.worker() != null
                         && (WriterHandover.isPending(plan)
-                                || service.singleWriter() && !plan.unplaced().isEmpty());
+                                || (service.singleWriter() && !plan.unplaced().isEmpty()));
         placements.put(
                 key, hidesWriter ? Map.of() : SlotLayout.fill(plan.placed(), plan.unplaced()));
 
@@ -240,7 +240,7 @@ public final class Plan {
                 plan ->
                         written.failure() != null
                                 || reload.onDisk() == null
-                                || layout != null && layout.of(plan.service().key()).isEmpty();
+                                || (layout != null && layout.of(plan.service().key()).isEmpty());
         return reload.isLoading() ? List.of() : handovers().stream().filter(isSafe).toList();
     }
 

@@ -262,8 +262,8 @@ public final class Reconciler implements AutoCloseable {
             boolean hasFiles =
                     files == null
                             || written.failure() != null
-                            || written.layout() != null
-                                    && written.version() == files.structure().version();
+                            || (written.layout() != null
+                                    && written.version() == files.structure().version());
             if (hasFiles && reload.isIdle()) {
                 haproxy.startIfSupervised();
             }

@@ -114,7 +114,7 @@ public final class HaproxyProbe {
             throws IOException {
         Worker previous = lastSeen;
         boolean wasUp = worker != null;
-        if (workerSilentSince == null || process != null && !process.hasRun()) {
+        if (workerSilentSince == null || (process != null && !process.hasRun())) {
             workerSilentSince = now;
         }
         worker =

@@ -118,7 +118,7 @@ public final class OldWorkers {
             tracked.forEach((server, entry) -> {
                 Backend backend = running.backends().get(server.backend());
                 boolean closesNow =
-                        backend != null && backend.closesWhenDown() || expired.contains(server);
+                        (backend != null && backend.closesWhenDown()) || expired.contains(server);
                 if (update(entry, slots.get(server), closesNow, worker.pid(), now)) {
                     due.put(server, entry);
                 }
@@ -161,7 +161,7 @@ public final class OldWorkers {
         }
         // Each reload adds an old worker, which may still have connections to a removed instance.
         return entry.closedWorkerPid == 0
-                || entry.leftAt != null && entry.closedWorkerPid != worker;
+                || (entry.leftAt != null && entry.closedWorkerPid != worker);
     }
 
     /** Tracks the used slots of the backends that have a drain time, and returns those slots. */

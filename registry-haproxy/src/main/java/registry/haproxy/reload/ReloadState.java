@@ -197,7 +197,7 @@ public final class ReloadState {
             }
         }
         return Structure.isSame(obsoleteVersion, wanted.version())
-                ? wanted.version() | (obsoleteVersion + 1) & 0xff
+                ? wanted.version() | ((obsoleteVersion + 1) & 0xff)
                 : wanted.version();
     }
 
@@ -314,9 +314,9 @@ public final class ReloadState {
      */
     private static boolean hasFailed(Processes processes, Loading load, long age) {
         return processes.failed() > load.failedBefore()
-                || processes.failed() > 0
+                || (processes.failed() > 0
                         && processes.workers().isEmpty()
-                        && age >= RELOAD_TIMEOUT.toNanos();
+                        && age >= RELOAD_TIMEOUT.toNanos());
     }
 
     /**

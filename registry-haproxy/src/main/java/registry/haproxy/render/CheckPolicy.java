@@ -70,7 +70,7 @@ public record CheckPolicy(
         AFTER_CHECK_UNLESS_ALONE;
 
         public boolean waitsForCheck(boolean hasUsableServer) {
-            return this == AFTER_CHECK || this == AFTER_CHECK_UNLESS_ALONE && hasUsableServer;
+            return this == AFTER_CHECK || (this == AFTER_CHECK_UNLESS_ALONE && hasUsableServer);
         }
     }
 

@@ -97,7 +97,7 @@ public final class FailureWindow {
                         : roundedPercent(impact == Impact.OUTAGE ? failing : evidence);
         if (percent == 0) {
             since = null;
-        } else if (since == null || isWorse && impact == Impact.OUTAGE) {
+        } else if (since == null || (isWorse && impact == Impact.OUTAGE)) {
             since = wallTime.minusNanos(now - failing.getLast().nanos());
         }
     }

@@ -75,7 +75,7 @@ public final class HaproxyProcess implements AutoCloseable {
      */
     public synchronized void ensureRunning() throws IOException {
         ProcessHandle running = handle;
-        if (closed || running != null && running.isAlive()) {
+        if (closed || (running != null && running.isAlive())) {
             return;
         }
         if (running != null) {

@@ -74,7 +74,7 @@ public record SlotChange(String description, List<Command> commands) {
         boolean agentControlled = slot.hasAgent() && !desired.draining();
         if (!slot.isInService()
                 || slot.isAgentEnabled() != agentControlled
-                || !agentControlled && slot.isDraining() != desired.draining()) {
+                || (!agentControlled && slot.isDraining() != desired.draining())) {
             commands.addAll(state(backend, slot, desired.draining() ? "drain" : "ready"));
         }
         if (commands.isEmpty()) {

@@ -333,7 +333,7 @@ class SlotPlanTest {
             case "weight" -> weight = Integer.parseInt(words[5]);
             default ->
                     admin =
-                            admin & 4
+                            (admin & 4)
                                     | switch (words[5]) {
                                         case "maint" -> 1;
                                         case "drain" -> 8;

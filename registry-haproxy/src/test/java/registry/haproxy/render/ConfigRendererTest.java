@@ -113,8 +113,18 @@ class ConfigRendererTest {
         assertThat(Rendering.validate(config, text)).as(text).isNull();
         Files.writeString(
                 directory.resolve("t"),
-                "defaults\n  mode http\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\n"
-                        + "listen near\n  bind :10090\n  @servers near\nbackend all\n  @servers all\n");
+                """
+                defaults
+                  mode http
+                  timeout connect 1s
+                  timeout client 1s
+                  timeout server 1s
+                listen near
+                  bind :10090
+                  @servers near
+                backend all
+                  @servers all
+                """);
         config =
                 ConfigReader.parse(
                         directory.resolve("in.yaml"),

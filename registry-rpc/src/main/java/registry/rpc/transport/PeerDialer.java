@@ -178,7 +178,7 @@ public final class PeerDialer implements AutoCloseable {
             stream.write(connections.handshake(protocol, peerId));
             PeerHandshake peerHandshake = readPeerHandshake(stream, socket);
             if (!connections.isForLocalNode(peerHandshake, protocol)
-                    || !peerId.isEmpty() && !peerHandshake.from().equals(peerId)) {
+                    || (!peerId.isEmpty() && !peerHandshake.from().equals(peerId))) {
                 throw new ProtocolException(
                         "the peer is not the expected node, or it belongs to another cluster: "
                                 + "address="

@@ -210,9 +210,9 @@ public final class StateTokenResolver implements TokenResolver {
         }
         Node node = CatalogTable.node(state, claim.node());
         return node == null
-                || CatalogTable.hasSerfHealth(state, node.node())
+                || (CatalogTable.hasSerfHealth(state, node.node())
                         && !node.id().isEmpty()
-                        && node.id().equals(Keys.fold(claim.nodeId()));
+                        && node.id().equals(Keys.fold(claim.nodeId())));
     }
 
     /**

@@ -45,7 +45,8 @@ final class PemParser {
     /** Returns whether a key has a supported type and is long enough. */
     static boolean isAcceptable(PublicKey key) {
         return key instanceof ECPublicKey
-                || key instanceof RSAPublicKey rsa && rsa.getModulus().bitLength() >= MIN_RSA_BITS;
+                || (key instanceof RSAPublicKey rsa
+                        && rsa.getModulus().bitLength() >= MIN_RSA_BITS);
     }
 
     /** Parses all certificates in a PEM string. Throws if the string contains none. */

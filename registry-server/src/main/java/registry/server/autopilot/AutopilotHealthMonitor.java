@@ -113,11 +113,11 @@ public final class AutopilotHealthMonitor {
                         && member.state() == MembershipView.State.ALIVE
                         && !member.metadata().containsKey(MembershipView.DISK_STALLED)
                         && (peer.leader()
-                                || follower.responsive()
+                                || (follower.responsive()
                                         && follower.lastContactMillis()
                                                 <= config.lastContactThreshold().toMillis()
                                         && follower.lastIndex() + config.maxTrailingLogs()
-                                                >= leader.lastIndex());
+                                                >= leader.lastIndex()));
         return new ServerHealth(
                 peer.id(),
                 peer.node(),

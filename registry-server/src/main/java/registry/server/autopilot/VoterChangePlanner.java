@@ -84,9 +84,9 @@ public record VoterChangePlanner(
             String raftId = candidate.raftId();
             State state = candidate.state();
             if (leavers.contains(raftId)
-                    || state != State.ALIVE
+                    || (state != State.ALIVE
                             && state != State.FAILED
-                            && !aliveVoters.contains(raftId)) {
+                            && !aliveVoters.contains(raftId))) {
                 // The server has notified the leader that it is leaving, or gossip reports that it
                 // is leaving or has left. The gossip report is ignored if the server is a voter
                 // that still responds to the leader.

@@ -42,8 +42,8 @@ public final class CatalogFeature implements Feature {
                         HealthHistoryTable.CHANGES,
                         // Whether there is a leader is public, as in /v1/status/leader.
                         (caller, change) ->
-                                change.checkId().equals(HealthChange.CLUSTER_LEADER)
-                                                && change.node().isEmpty()
+                                (change.checkId().equals(HealthChange.CLUSTER_LEADER)
+                                                && change.node().isEmpty())
                                         || canRead(caller, change.node(), change.serviceName()),
                         MemoryAccounting.exempt()));
     }

@@ -40,7 +40,7 @@ public final class CatalogPermissions {
         boolean onlyNode = registration.service() == null && registration.checks().isEmpty();
         if (node == null
                 || onlyNode
-                || !registration.skipNodeUpdate() && changesNode(node, registration)) {
+                || (!registration.skipNodeUpdate() && changesNode(node, registration))) {
             putNode(state, caller, registration.id(), registration.node());
         }
         NodeService service = registration.service();
@@ -59,8 +59,8 @@ public final class CatalogPermissions {
     private static boolean changesNode(Node existing, CatalogRegistration registration) {
         return !Keys.fold(existing.id()).equals(Keys.fold(registration.id()))
                 || !existing.node().equals(registration.node())
-                || !registration.datacenter().isEmpty()
-                        && !registration.datacenter().equals(existing.datacenter())
+                || (!registration.datacenter().isEmpty()
+                        && !registration.datacenter().equals(existing.datacenter()))
                 || !Objects.equals(existing.locality(), registration.locality())
                 || !existing.address().equals(registration.address())
                 || !same(existing.taggedAddresses(), registration.taggedAddresses())

@@ -61,8 +61,8 @@ public final class HealthHistoryTable {
                 before != null
                         ? !before.status().equals(check.status())
                         : check.checkId().equals(HealthCheck.SERF_HEALTH)
-                                || !check.status().equals(HealthCheck.PASSING)
-                                        && !reason(check).isEmpty();
+                                || (!check.status().equals(HealthCheck.PASSING)
+                                        && !reason(check).isEmpty());
         if (shouldRecord) {
             String from = before == null ? "" : before.status();
             add(tx, check.since(), check, from, check.status(), reason(check));
@@ -138,11 +138,11 @@ public final class HealthHistoryTable {
         HealthChange latest = entries.isEmpty() ? null : entries.get(entries.lastKey());
         Instant now = tx.wallClock();
         if (latest != null
-                && (change.time().isBefore(latest.time())
+                && ((change.time().isBefore(latest.time())
                                 && now != null
-                                && !latest.time().isAfter(now)
-                        || latest.to().equals(change.state())
-                                && latest.output().equals(change.reason()))) {
+                                && !latest.time().isAfter(now))
+                        || (latest.to().equals(change.state())
+                                && latest.output().equals(change.reason())))) {
             return;
         }
         HealthCheck subject =

@@ -189,6 +189,7 @@ final class CommandCodec {
     }
 
     private static <R> Op<R> readJson(ByteBuffer in, CommandType<R> type) {
-        return StrictJson.read(in.array(), in.arrayOffset() + in.position(), in.remaining(), type.opClass());
+        return StrictJson.read(
+                in.array(), in.arrayOffset() + in.position(), in.remaining(), type.opClass());
     }
 }

@@ -265,7 +265,8 @@ public final class Fsm implements StateMachine {
         var watched =
                 new BufferedInputStream(in, 1 << 16) {
                     @Override
-                    public synchronized int read(byte[] buffer, int from, int length) throws IOException {
+                    public synchronized int read(byte[] buffer, int from, int length)
+                            throws IOException {
                         checkHeapLimit();
                         return super.read(buffer, from, length);
                     }

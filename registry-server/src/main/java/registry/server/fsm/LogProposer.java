@@ -56,7 +56,10 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock) implements 
         // Start any pending lock-delays before appending this command. They do not need to start
         // earlier, because they affect only later commands. If starting them fails, they stay
         // pending, and their keys still cannot be acquired.
-        fsm.startLockDelays().ifPresent(start -> { var _ = append(start); });
+        fsm.startLockDelays()
+                .ifPresent(start -> {
+                    var _ = append(start);
+                });
         return await(append(command));
     }
 

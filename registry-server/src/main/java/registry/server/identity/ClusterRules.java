@@ -120,9 +120,9 @@ final class ClusterRules {
         return !view.discovery().hasSeeds()
                 || hasDiscoveryTimedOut(view)
                 || view.hasLeader()
-                || view.raft() != null
+                || (view.raft() != null
                         && known.size() >= view.raftStatus().voters().size() - 1
-                        && known.stream().allMatch(server -> isPresent(view, server));
+                        && known.stream().allMatch(server -> isPresent(view, server)));
     }
 
     /**
@@ -243,7 +243,7 @@ final class ClusterRules {
                         .filter(other -> other.expect() == 1)
                         .allMatch(other -> view.self().raftId().compareTo(other.raftId()) < 0);
         boolean mayBootstrapAlone =
-                !view.discovery().hasSeeds() || isFirst && hasDiscoveryTimedOut(view);
+                !view.discovery().hasSeeds() || (isFirst && hasDiscoveryTimedOut(view));
         var self = new Participant(view.self().raftId(), "", view.local().expect(), view.vote());
         Action action = Bootstrap.next(self, others, mayBootstrapAlone, newClusterId);
         if (!(action instanceof Action.Join(String clusterId))) {

@@ -112,7 +112,7 @@ final class LeaderRules {
             String raftId = server.raftId();
             Optional<MembershipView.Peer> member = view.member(server);
             boolean responds = view.peer(raftId).isPresent();
-            if (member.isEmpty() || !responds && isReplaced(view, server, member.get())) {
+            if (member.isEmpty() || (!responds && isReplaced(view, server, member.get()))) {
                 continue;
             }
             // While a learner is reconnecting, its feature level is unknown. Assume that the level
@@ -123,8 +123,8 @@ final class LeaderRules {
                             .featureLevels()
                             .getOrDefault(raftId, isLearner ? required : FeatureLevels.BASE);
             boolean isAvailable = view.peer(raftId).filter(peer -> !hasOwnLeader(peer)).isPresent();
-            boolean mayJoin = isLearner || isAvailable && !excluded.contains(raftId);
-            if (raft.status().voters().contains(raftId) || mayJoin && level >= required) {
+            boolean mayJoin = isLearner || (isAvailable && !excluded.contains(raftId));
+            if (raft.status().voters().contains(raftId) || (mayJoin && level >= required)) {
                 candidates.add(new Candidate(raftId, server.name(), member.get().state()));
             }
         }
@@ -137,12 +137,12 @@ final class LeaderRules {
      * is ignored, because a learner has no election timer and never forgets it.
      */
     private static boolean hasOwnLeader(ServerStatus peer) {
-        return peer.isLeader() || peer.isVoter() && peer.hasLeader();
+        return peer.isLeader() || (peer.isVoter() && peer.hasLeader());
     }
 
     /** Returns whether another installation now runs under the node ID of a silent server. */
     private static boolean isReplaced(ClusterView view, Server server, MembershipView.Peer member) {
-        return !member.clusterId().isEmpty() && !member.clusterId().equals(view.clusterId())
+        return (!member.clusterId().isEmpty() && !member.clusterId().equals(view.clusterId()))
                 || view.responses().stream()
                         .map(ServerStatus::server)
                         .anyMatch(other -> other.nodeId().equals(server.nodeId()));

@@ -42,7 +42,7 @@ final class NoteRules {
         for (ServerStatus peer : peers) {
             ClusterNotes theirs = peer.notes();
             if (createdMillis == 0
-                    || theirs.createdMillis() != 0 && theirs.createdMillis() < createdMillis) {
+                    || (theirs.createdMillis() != 0 && theirs.createdMillis() < createdMillis)) {
                 createdMillis = theirs.createdMillis();
             }
             if (theirs.ancestry().size() > ancestry.size()) {
@@ -85,7 +85,7 @@ final class NoteRules {
             // responds.
             if ((response.isMemberOf(view.clusterId()) || isInitialVoter)
                     && (!responding.containsKey(server.raftId())
-                            || before != null && before.address().equals(server.address()))) {
+                            || (before != null && before.address().equals(server.address())))) {
                 responding.put(server.raftId(), server);
             }
         }

@@ -48,7 +48,7 @@ final class PeersFile {
         }
         if (!hasHistory) {
             throw new IOException(
-                    ("cannot recover with %s because this server has no Raft data; remove the file, and run the recovery on a server that has the cluster's data")
+                    "cannot recover with %s because this server has no Raft data; remove the file, and run the recovery on a server that has the cluster's data"
                             .formatted(file));
         }
     }

@@ -68,7 +68,7 @@ public final class KvFeature implements Feature {
 
     private static long estimateBytes(KvPair pair) {
         byte[] value = pair.value();
-        return MemoryAccounting.ROW_OVERHEAD_BYTES
+        return (long) MemoryAccounting.ROW_OVERHEAD_BYTES
                 + pair.key().length()
                 + (value == null ? 0 : value.length);
     }

@@ -70,7 +70,7 @@ public final class LeaderLoop implements AutoCloseable {
         boolean isNewTerm = term != lastTerm;
         // A follower calls leadershipLost after every wake-up, because this server may have gained
         // and lost leadership between two steps.
-        if (lastTerm != 0 && isNewTerm || changed && term == 0) {
+        if ((lastTerm != 0 && isNewTerm) || (changed && term == 0)) {
             leadershipLost.run();
         }
         lastTerm = term;

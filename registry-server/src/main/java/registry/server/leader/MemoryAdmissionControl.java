@@ -149,10 +149,10 @@ public final class MemoryAdmissionControl implements Proposer {
         long growth =
                 tx.placed().stream().mapToLong(change -> applicationGrowth(before, change)).sum()
                         - tx.deletions().stream().mapToLong(this::applicationBytes).sum();
-        if (growth > 0
+        if ((growth > 0
                         && applicationGrowthBytes + growth
-                                > heap.max / (growth > SMALL_BYTES ? 32 : 16)
-                || full && addsLimitedRows(before, after)) {
+                                > heap.max / (growth > SMALL_BYTES ? 32 : 16))
+                || (full && addsLimitedRows(before, after))) {
             return true;
         }
         long updated = full ? growthOfOtherRows(before, tx) : 0;
@@ -233,7 +233,7 @@ public final class MemoryAdmissionControl implements Proposer {
     private Heap smallest() {
         return consensus.peers().stream()
                 .map(this::heap)
-                .min(Comparator.comparing((Heap heap) -> !heap.full).thenComparing(Heap::max))
+                .min(Comparator.comparing((Heap heap) -> !heap.full).thenComparingLong(Heap::max))
                 .orElseThrow(ApiException::noLeader);
     }
 

@@ -45,7 +45,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
         if (op instanceof CatalogOp.Register register) {
             NodeService service = register.registration().service();
             return !register.registration().checks().isEmpty()
-                    || service != null && !service.tags().isEmpty();
+                    || (service != null && !service.tags().isEmpty());
         }
         return op instanceof TxnOp txn
                 && txn.txn().ops().stream()

@@ -176,9 +176,9 @@ public final class CatalogMembers implements MembershipView {
     private boolean claimsExternalNode(StateView catalog, @Nullable Node node, Peer member) {
         Node withSameId = CatalogTable.nodeById(catalog, member.id());
         return isExternal(catalog, node, member)
-                || withSameId != null
+                || (withSameId != null
                         && !hasAgent(catalog, withSameId)
-                        && !withSameId.node().equalsIgnoreCase(member.name());
+                        && !withSameId.node().equalsIgnoreCase(member.name()));
     }
 
     /**
@@ -196,7 +196,7 @@ public final class CatalogMembers implements MembershipView {
         return hasAgent(catalog, node)
                 && catalog.index(IndexKeys.awaited(node.node())) == 0
                 && (hasOtherId(node, id)
-                        || bound != null && !tokenDigest.isEmpty() && !bound.equals(tokenDigest));
+                        || (bound != null && !tokenDigest.isEmpty() && !bound.equals(tokenDigest)));
     }
 
     static boolean hasOtherId(Node node, String id) {

@@ -229,7 +229,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      * acl:write} sees all queries.
      */
     private static boolean isListed(Authorizer caller, PreparedQuery query) {
-        return query.name().isEmpty() && !query.isTemplate()
+        return (query.name().isEmpty() && !query.isTemplate())
                 ? caller.allows(MANAGE)
                 : caller.allows(Permission.read(Resource.QUERY, query.name()))
                         || caller.allows(MANAGE);

@@ -128,6 +128,6 @@ final class QueryExecutor {
             @Nullable Map<String, String> required, @Nullable Map<String, String> actual) {
         return required == null
                 || required.isEmpty()
-                || actual != null && actual.entrySet().containsAll(required.entrySet());
+                || (actual != null && actual.entrySet().containsAll(required.entrySet()));
     }
 }

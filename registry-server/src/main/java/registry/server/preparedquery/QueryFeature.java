@@ -47,6 +47,6 @@ public final class QueryFeature implements Feature {
     }
 
     private static long estimateBytes(PreparedQuery query) {
-        return MemoryAccounting.ROW_OVERHEAD_BYTES + Json.write(query).length;
+        return (long) MemoryAccounting.ROW_OVERHEAD_BYTES + Json.write(query).length;
     }
 }

@@ -38,8 +38,8 @@ record AppliedEntry(long index, long term) {
         // JRaft sends the term 0 for an entry that is no longer in the leader's log.
         boolean isConflict =
                 leaderTerm != 0
-                        && (leaderIndex <= index && leaderTerm > term
-                                || leaderIndex >= index && leaderTerm < term);
+                        && ((leaderIndex <= index && leaderTerm > term)
+                                || (leaderIndex >= index && leaderTerm < term));
         return isConflict
                 ? Optional.of(
                         "applied entry %d has term %d, but the leader's entry %d has term %d"

@@ -148,7 +148,7 @@ public final class JraftNode implements AutoCloseable {
         storage.hardState().onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
         storage.hardState().onElection(listener::electionStarted);
         connections.filterRequests(request ->
-                request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest
+                (request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest)
                         ? mayVote.getAsBoolean() && !leadsAlone()
                         : haltOnConflict(request, onFatalError));
         NodeManager.getInstance().addAddress(self.getEndpoint());

@@ -313,10 +313,12 @@ final class RaftConnections implements AutoCloseable {
             throw new RemotingException("this server does not take part in elections now");
         }
         byte type = RaftMessages.typeNumber(request);
-        var _ = peerConnection
-                .call(type, request.toByteArray(), timeoutMillis, 0)
-                .whenComplete((reply, error) ->
-                        replyGate.thenRun(() -> dispatch(callback, reply, error)));
+        var _ =
+                peerConnection
+                        .call(type, request.toByteArray(), timeoutMillis, 0)
+                        .whenComplete((reply, error) -> {
+                            var _ = replyGate.thenRun(() -> dispatch(callback, reply, error));
+                        });
     }
 
     /**

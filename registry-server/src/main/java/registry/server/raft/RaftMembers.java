@@ -259,7 +259,8 @@ public record RaftMembers(
         int timeoutMillis = config.options().electionTimeoutMillis();
         int backoffFactor = RaftTimers.factor(node.getNodeId().toString());
         return quorumContactMillis <= timeoutMillis / 2
-                || quorumContactMillis > backoffFactor * (timeoutMillis + STEP_DOWN_MARGIN_MILLIS);
+                || quorumContactMillis
+                        > backoffFactor * ((long) timeoutMillis + STEP_DOWN_MARGIN_MILLIS);
     }
 
     /**

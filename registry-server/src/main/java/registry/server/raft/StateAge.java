@@ -52,18 +52,19 @@ final class StateAge {
         if (started - nextRefreshNanos < 0 || !refreshing.compareAndSet(false, true)) {
             return;
         }
-        var _ = readIndex
-                .get()
-                .whenComplete((_, error) -> {
-                    if (error == null) {
-                        markCurrent(started);
-                    }
-                    nextRefreshNanos =
-                            started
-                                    + (error == null
-                                            ? REFRESH_INTERVAL_NANOS
-                                            : RETRY_INTERVAL_NANOS);
-                    refreshing.set(false);
-                });
+        var _ =
+                readIndex
+                        .get()
+                        .whenComplete((_, error) -> {
+                            if (error == null) {
+                                markCurrent(started);
+                            }
+                            nextRefreshNanos =
+                                    started
+                                            + (error == null
+                                                    ? REFRESH_INTERVAL_NANOS
+                                                    : RETRY_INTERVAL_NANOS);
+                            refreshing.set(false);
+                        });
     }
 }

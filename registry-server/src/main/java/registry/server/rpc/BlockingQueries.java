@@ -185,8 +185,8 @@ public final class BlockingQueries implements AutoCloseable {
                     || request.minIndex() != 0
                     || request.consistency() == Consistency.CONSISTENT
                     || !canServe(request)
-                    || !ServerRoute.queryOptions(request).isCheap(request)
-                            && !wasSmall(request, access.caller(store.current(), request))) {
+                    || (!ServerRoute.queryOptions(request).isCheap(request)
+                            && !wasSmall(request, access.caller(store.current(), request)))) {
                 return null;
             }
             ApiResponse reply =

@@ -219,7 +219,7 @@ public final class LeaderForwarder extends RetryingServerClient {
      *     servers
      */
     public Protocol wanService(String datacenter, Supplier<Member> self) {
-        return new RpcServer(local, this, self, Datacenters.NONE, routes)
+        return new RpcServer(local, this, () -> self.get(), Datacenters.NONE, routes)
                 .wanService(datacenter);
     }
 

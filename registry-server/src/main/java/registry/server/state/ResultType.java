@@ -45,25 +45,26 @@ public interface ResultType<R> {
     }
 
     /**
-     * Returns a type that encodes results with {@code toString()} and decodes them with {@code parser}.
+     * Returns a type that encodes results with {@code toString()} and decodes them with {@code
+     * parser}.
      */
     private static <R> ResultType<R> scalar(String name, Function<String, R> parser) {
-return new ResultType<>() {
-@Override
-public String name() {
-return name;
-}
+        return new ResultType<>() {
+            @Override
+            public String name() {
+                return name;
+            }
 
-        @Override
-        public String encode(R result, int maxLength) {
-            return result.toString();
-        }
+            @Override
+            public String encode(R result, int maxLength) {
+                return result.toString();
+            }
 
-        @Override
-        public R decode(String stored) {
-            return parser.apply(stored);
-}
-};
+            @Override
+            public R decode(String stored) {
+                return parser.apply(stored);
+            }
+        };
     }
 
     /** A result type that stores each result as JSON. */

@@ -209,7 +209,7 @@ public class NodeStore implements AutoCloseable {
                 "failed to open the database in \"%s\": %s".formatted(database, e.getMessage());
         Status status = e.getStatus();
         boolean damaged =
-                status != null && status.getCode() == Status.Code.Corruption
+                (status != null && status.getCode() == Status.Code.Corruption)
                         || SystemError.NO_SUCH_FILE.matches(e);
         return damaged ? new DamagedDatabaseException(message, e) : new IOException(message, e);
     }

@@ -133,7 +133,7 @@ final class TxnExecutor {
         }
         if (verb.endsWith("cas")
                 && (expected != before.map(Row::modifyIndex).orElse(0L)
-                        || deletes && before.isEmpty())) {
+                        || (deletes && before.isEmpty()))) {
             throw ApiException.rejected(
                     "failed to %s %s, index is stale", deletes ? "delete" : "set", name);
         }

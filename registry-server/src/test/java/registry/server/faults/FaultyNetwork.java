@@ -261,7 +261,9 @@ final class FaultyNetwork implements AutoCloseable {
                 if (random.nextDouble() < condition.late()) {
                     int millis = 1 + random.nextInt(condition.lateMillis());
                     try {
-                        var _ = scheduler.schedule(() -> writeLate(frame), millis, TimeUnit.MILLISECONDS);
+                        var _ =
+                                scheduler.schedule(
+                                        () -> writeLate(frame), millis, TimeUnit.MILLISECONDS);
                     } catch (RejectedExecutionException closing) {
                         return;
                     }

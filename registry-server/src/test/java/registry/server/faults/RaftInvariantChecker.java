@@ -71,7 +71,7 @@ final class RaftInvariantChecker {
         }
         boolean persisted =
                 term > granted.term()
-                        || term == granted.term() && votedFor.equals(granted.candidate());
+                        || (term == granted.term() && votedFor.equals(granted.candidate()));
         if (!persisted) {
             violations.add(
                     "%s lost %s: its disk has term %d, vote %s"

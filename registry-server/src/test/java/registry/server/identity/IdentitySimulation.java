@@ -153,7 +153,7 @@ final class IdentitySimulation {
             process.selector = new ClusterSelector(stored, host.join, now);
             return;
         }
-        if (disk.raftId.isEmpty() || disk.last == null && !disk.owner.equals(host.nodeId)) {
+        if (disk.raftId.isEmpty() || (disk.last == null && !disk.owner.equals(host.nodeId))) {
             disk.reinstall(newId("r"), host.nodeId, "", ClusterNotes.NONE);
         }
         if (bug == Bug.IGNORES_CHANGED_NODE_ID) {

@@ -117,7 +117,7 @@ class IdentitySimulationTest {
                     world.recoveries.stream()
                             .anyMatch(recovery -> clusters.contains(recovery.oldClusterId()));
             world.check(
-                    clusters.contains(used) || isServed && !client.isRepointed || isReplaced,
+                    clusters.contains(used) || (isServed && !client.isRepointed) || isReplaced,
                     "a client does not use the cluster at its join addresses");
         }
         world.check(
@@ -165,8 +165,8 @@ class IdentitySimulationTest {
                 world.check(
                         leader == null
                                 || leader.raft().voters().contains(status.raftId())
-                                || removed != null
-                                        && world.now - removed < READMISSION_TIMEOUT.toNanos(),
+                                || (removed != null
+                                        && world.now - removed < READMISSION_TIMEOUT.toNanos()),
                         "a server does not become a voter");
                 checkQuorum(world, host, pool, leader != null);
                 world.check(

@@ -126,17 +126,17 @@ final class SimulatedRaft {
     void campaign(SimulatedHost candidate) {
         List<String> voters = candidate.disk.voters();
         SimulatedHost.Process process = requireNonNull(candidate.process);
-        if (!voters.contains(candidate.disk.raftId) || !process.mayVote && voters.size() > 1) {
+        if (!voters.contains(candidate.disk.raftId) || (!process.mayVote && voters.size() > 1)) {
             return;
         }
         List<SimulatedHost> granted = new ArrayList<>();
         for (String raftId : voters) {
             SimulatedHost voter = connect(candidate, raftId);
             if (voter == candidate
-                    || voter != null
+                    || (voter != null
                             && requireNonNull(voter.process).mayVote
                             && voter.process.leader == null
-                            && isAtLeastAsNew(candidate.disk.last, voter.disk.last)) {
+                            && isAtLeastAsNew(candidate.disk.last, voter.disk.last))) {
                 granted.add(voter);
             }
         }
@@ -154,10 +154,10 @@ final class SimulatedRaft {
 
     private static boolean isAtLeastAsNew(@Nullable Entry first, @Nullable Entry second) {
         return second == null
-                || first != null
+                || (first != null
                         && (first.term == second.term
                                 ? first.index >= second.index
-                                : first.term > second.term);
+                                : first.term > second.term));
     }
 
     /** Appends a client's write on a leader. */

@@ -100,25 +100,25 @@ class NodeOwnershipTest {
     }
 
     private String act(Random random, int step) {
-        switch (random.nextInt(7)) {
+        return switch (random.nextInt(7)) {
             case 0 -> {
                 fail();
-                return "fail";
+                yield "fail";
             }
             case 1 -> {
                 markAlive();
-                return "return";
+                yield "return";
             }
             case 2 -> {
                 name = "host" + step;
                 register(null, List.of());
-                return "rename";
+                yield "rename";
             }
             case 3 -> {
                 fail();
                 install(random);
                 register(null, List.of());
-                return "reinstall";
+                yield "reinstall";
             }
             case 4 -> {
                 apply(new RestoreChecks());
@@ -126,7 +126,7 @@ class NodeOwnershipTest {
                     // The restored indexes no longer show which results followed the failure.
                     confirmed.clear();
                 }
-                return "restore";
+                yield "restore";
             }
             default -> {
                 String service = "web" + random.nextInt(3);
@@ -141,9 +141,9 @@ class NodeOwnershipTest {
                 owned.add(service);
                 confirmed.add(service);
                 createSession(service);
-                return "report " + service;
+                yield "report " + service;
             }
-        }
+        };
     }
 
     private void install(Random random) {

@@ -154,10 +154,11 @@ class BlockingQueriesTest {
             int clients = Runtime.getRuntime().availableProcessors();
             for (int n = 0; n < clients; n++) {
                 var read = ServerRequest.of(ROUTE, "slow").withClient("agent" + n + " 10.0.0.1");
-                var _ = threads.submit(() -> {
-                    started.incrementAndGet();
-                    return slow.read(read);
-                });
+                var _ =
+                        threads.submit(() -> {
+                            started.incrementAndGet();
+                            return slow.read(read);
+                        });
             }
             try {
                 await().until(() -> started.get() == clients);

@@ -324,11 +324,12 @@ class LeaderForwarderTest {
         var rejections = new ConcurrentLinkedQueue<Throwable>();
         for (int n = 0; n < fitting && rejections.isEmpty(); n++) {
             RpcTarget server = connections.get(n % 2);
-            var _ = new TestServer.Pending(() -> server.send(never, within(1000)))
-                    .exceptionally(e -> {
-                        rejections.add(e);
-                        return null;
-                    });
+            var _ =
+                    new TestServer.Pending(() -> server.send(never, within(1000)))
+                            .exceptionally(e -> {
+                                rejections.add(e);
+                                return null;
+                            });
         }
         await().until(() -> !rejections.isEmpty());
         assertThat(rejections)

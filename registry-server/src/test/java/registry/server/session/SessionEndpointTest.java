@@ -140,10 +140,11 @@ class SessionEndpointTest {
         String rival = create("", "", 0);
         kv(Verb.LOCK, "k", holder);
         test.consensus.stall();
-        var _ = propose(() ->
-                releasedByCheck
-                        ? test.deregister("{\"Node\":\"x\",\"CheckID\":\"c\"}")
-                        : test.session("destroy", holder));
+        var _ =
+                propose(() ->
+                        releasedByCheck
+                                ? test.deregister("{\"Node\":\"x\",\"CheckID\":\"c\"}")
+                                : test.session("destroy", holder));
         advanceClock(Duration.ofSeconds(27));
         CompletableFuture<Boolean> acquiredDuringStall = propose(() -> kv(Verb.LOCK, "k", rival));
 

@@ -82,11 +82,16 @@ class NodeStoreTest {
             store.db().pauseBackgroundWork();
             try {
                 for (int n = 0; n < 2 * Runtime.getRuntime().availableProcessors(); n++) {
-                    var _ = threads.submit(() -> {
-                        for (byte row = 0; row < 30; row++) {
-                            store.put(NodeStore.LOCAL, new byte[] {row}, new byte[100_000], false);
-                        }
-                    });
+                    var _ =
+                            threads.submit(() -> {
+                                for (byte row = 0; row < 30; row++) {
+                                    store.put(
+                                            NodeStore.LOCAL,
+                                            new byte[] {row},
+                                            new byte[100_000],
+                                            false);
+                                }
+                            });
                 }
                 await().until(() ->
                         store.db()

@@ -161,7 +161,8 @@ public final class MemberTable {
         String key = key(update.name());
         while (bytes > bytesAt(key) && totalBytes - bytesAt(key) + bytes > MAX_TABLE_BYTES) {
             if (departed.isEmpty()
-                    || !update.isLive() && EVICTION_ORDER.compare(departed.first(), update) >= 0) {
+                    || (!update.isLive()
+                            && EVICTION_ORDER.compare(departed.first(), update) >= 0)) {
                 return false;
             }
             log.debug(

@@ -191,9 +191,9 @@ final class Joiner {
         MemberRecord member = node.table.findAt(seed.address()).orElse(null);
         return member != null
                 && (member.isLive()
-                        || member.state() == State.FAILED
+                        || (member.state() == State.FAILED
                                 && member.id().equals(seed.nodeId())
-                                && !isAlone());
+                                && !isAlone()));
     }
 
     private boolean isAlone() {

@@ -466,7 +466,7 @@ public class MembershipProtocol {
         MemberRecord self = message.self();
         if (from.equals(node.id())
                 || !message.isFor(node.record().id())
-                || self != null && !self.isWellFormed(clock.wall())) {
+                || (self != null && !self.isWellFormed(clock.wall()))) {
             return;
         }
         // In a forwarded broadcast, message.self() describes the member that created the broadcast,
@@ -715,7 +715,7 @@ public class MembershipProtocol {
         detector.endSuspicion(update.process());
         boolean wasAlive = known != null && known.isLive();
         boolean wasSuspect = suspicions.remove(update.process()) != null;
-        boolean isRefutation = wasSuspect || known != null && !wasAlive;
+        boolean isRefutation = wasSuspect || (known != null && !wasAlive);
         if (wasSuspect && update.isLive()) {
             log.debug("member that was suspected of failing is alive: node={}", update.name());
         }

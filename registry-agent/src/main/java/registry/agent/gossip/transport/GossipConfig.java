@@ -67,7 +67,7 @@ public record GossipConfig(
         return other.getPort() == port
                 && (advertiseAddress.equals(other.getAddress())
                         || bindAddress.equals(other.getAddress())
-                        || bindAddress.isAnyLocalAddress() && isLocal(other.getAddress()));
+                        || (bindAddress.isAnyLocalAddress() && isLocal(other.getAddress())));
     }
 
     private static boolean isLocal(InetAddress address) {

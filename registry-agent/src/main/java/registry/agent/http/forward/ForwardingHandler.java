@@ -144,8 +144,8 @@ final class ForwardingHandler {
             }
 
             // Serves a read from the state of the server in this process, without blocking. Returns
-// null if that is not possible, for example on a client agent or for a blocking query.
-@Override
+            // null if that is not possible, for example on a client agent or for a blocking query.
+            @Override
             public @Nullable ApiResponse tryHandle(ApiRequest request) {
                 Read read = read(route, request);
                 ApiResponse response =

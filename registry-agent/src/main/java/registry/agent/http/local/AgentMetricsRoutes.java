@@ -25,7 +25,7 @@ record AgentMetricsRoutes(Metrics metrics) {
     private ApiResponse metrics(ApiRequest request) {
         String accept = request.header("Accept");
         if (request.query().first("format").equals("prometheus")
-                || accept != null && accept.startsWith("application/openmetrics-text")) {
+                || (accept != null && accept.startsWith("application/openmetrics-text"))) {
             return metrics.isPrometheusEnabled()
                     ? ApiResponse.json(metrics.prometheus().getBytes(UTF_8))
                             .withContentType(PROMETHEUS)

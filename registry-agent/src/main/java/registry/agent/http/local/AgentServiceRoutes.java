@@ -245,7 +245,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local) {
     private static boolean wantsText(ApiRequest request) {
         String accept = request.header("Accept");
         return request.query().first("format").equals("text")
-                || accept != null && accept.startsWith("text/plain");
+                || (accept != null && accept.startsWith("text/plain"));
     }
 
     private static ApiResponse text(String body) {

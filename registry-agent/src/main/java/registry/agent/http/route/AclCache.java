@@ -109,7 +109,8 @@ public final class AclCache {
         this.executor = executor;
         this.configuredLocally = config.node().server() || config.acl().server().enabled();
         this.enabled =
-                config.acl().server().enabled() || !configuredLocally && agentTokens.isAclEnabled();
+                config.acl().server().enabled()
+                        || (!configuredLocally && agentTokens.isAclEnabled());
         String node = config.node().name();
         this.recovery =
                 new Authorizer(
@@ -192,7 +193,7 @@ public final class AclCache {
     /** Returns whether {@link #authorizer} can be called without loading the token first. */
     private boolean isCached(String secret) {
         CachedToken cached = tokens.get(secret);
-        return cached != null && cached.firstResolution.isDone() || isRecovery(secret);
+        return (cached != null && cached.firstResolution.isDone()) || isRecovery(secret);
     }
 
     /**

@@ -76,14 +76,14 @@ public record ApiRequest(
      * of the filter may be queued.
      */
     public boolean mayWait() {
-        return isBlockingQuery() || method.equals("GET") && query.has("filter");
+        return isBlockingQuery() || (method.equals("GET") && query.has("filter"));
     }
 
     /** Returns whether the request is a read that asks to wait for a change. */
     public boolean isBlockingQuery() {
         String index = query.first("index");
         return method.equals("GET")
-                && (!index.isEmpty() && !index.equals("0") || !query.first("hash").isEmpty());
+                && ((!index.isEmpty() && !index.equals("0")) || !query.first("hash").isEmpty());
     }
 
     /** Returns a copy that is answered with the current data instead of waiting for a change. */

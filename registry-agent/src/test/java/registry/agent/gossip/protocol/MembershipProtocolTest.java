@@ -88,7 +88,7 @@ class MembershipProtocolTest {
             MemberRecord dead = self.with(self.metadata(), 1, 1, State.FAILED, 0);
             var report = GossipMessage.of(other, 2, List.of(dead));
             for (ProtocolAction output :
-                    protocol.step(10 * i, new ProtocolEvent.Message(other.process(), report))) {
+                    protocol.step(10L * i, new ProtocolEvent.Message(other.process(), report))) {
                 if (output instanceof ProtocolAction.SendMessage(var to, GossipMessage response)
                         && to.contains(other.socketAddress())
                         && response.self() != null) {

@@ -470,7 +470,7 @@ final class Simulation {
     }
 
     private long latency() {
-        return 1 + random.nextInt(3);
+        return 1L + random.nextInt(3);
     }
 
     private List<Process> reachable(Process process) {

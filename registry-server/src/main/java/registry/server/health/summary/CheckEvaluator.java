@@ -236,7 +236,7 @@ final class CheckEvaluator {
                 .sorted(
                         Comparator.comparing((Map.Entry<HealthCheck, List<String>> each) ->
                                         condition(each.getKey()).isWorseThan(CheckSeverity.WARNING))
-                                .thenComparing(each -> each.getValue().size())
+                                .thenComparingInt(each -> each.getValue().size())
                                 .thenComparing(each -> String.valueOf(each.getKey().since()))
                                 .reversed())
                 .map(each -> new Failure(each.getKey(), cause(each.getKey(), each.getValue())))

@@ -332,8 +332,8 @@ final class HealthEvaluator {
         ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
         return service == null
                 || service.kind() != null
-                || service.health().state() != HEALTHY
-                        && service.unhealthy().containsAll(backend.downServers());
+                || (service.health().state() != HEALTHY
+                        && service.unhealthy().containsAll(backend.downServers()));
     }
 
     /** The services and HAProxy problems that one failed or departed node explains. */
@@ -356,7 +356,7 @@ final class HealthEvaluator {
             boolean hasDeparted = !service.departedNode().isEmpty();
             service.symptoms().stream()
                     .filter(each ->
-                            hasDeparted || each.outage() && service.byChecks().state() == DOWN)
+                            hasDeparted || (each.outage() && service.byChecks().state() == DOWN))
                     .forEach(symptoms::add);
         }
 
@@ -394,7 +394,7 @@ final class HealthEvaluator {
         states.add(condition == CheckSeverity.MAINTENANCE ? MAINTENANCE : DEGRADED);
         impact.services.values().stream()
                 .map(ServiceState::state)
-                .filter(each -> each == DOWN || each == FLAPPING && condition.isFlapping())
+                .filter(each -> each == DOWN || (each == FLAPPING && condition.isFlapping()))
                 .forEach(states::add);
         List<String> effects = HealthMessages.effects(condition, impact.services.values());
         for (Problem haproxy : impact.haproxy) {

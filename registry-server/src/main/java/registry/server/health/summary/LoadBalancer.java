@@ -61,7 +61,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
 
     /** Returns whether HAProxy is known to be running and able to serve requests. */
     boolean isServing() {
-        return status == Status.RESUMING || status == Status.REPORTING && report.wasServing();
+        return status == Status.RESUMING || (status == Status.REPORTING && report.wasServing());
     }
 
     /** Returns the problem of an HAProxy that is not {@linkplain #isServing serving}. */

@@ -104,7 +104,7 @@ final class LoadBalancers {
         boolean hasFailed = serfHealth != null && serfHealth.status().equals(HealthCheck.CRITICAL);
         boolean isHostGone =
                 observed.unreachableHosts().contains(report.node())
-                        || removal != null && removal.from().equals(HealthCheck.CRITICAL);
+                        || (removal != null && removal.from().equals(HealthCheck.CRITICAL));
         Instant since =
                 ServiceEvaluator.earliest(
                         silentSince,
@@ -114,7 +114,7 @@ final class LoadBalancers {
                                 ? HealthEvaluator.unreachableSince(serfHealth)
                                 : null);
         boolean isAgentGone = hasFailed || removal != null;
-        if (!report.wasServing() || isHostGone || report.stopped() && isAgentGone) {
+        if (!report.wasServing() || isHostGone || (report.stopped() && isAgentGone)) {
             return new LoadBalancer(pair, report, LoadBalancer.Status.STOPPED, since);
         }
         Instant restartedAt =

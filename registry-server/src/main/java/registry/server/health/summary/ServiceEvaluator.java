@@ -109,8 +109,8 @@ final class ServiceEvaluator {
         Verdict byHaproxy = byChecks.state() == DOWN ? null : byHaproxy(routes, current);
         Verdict verdict =
                 byHaproxy == null
-                                || byHaproxy.kind() == null
-                                        && !byHaproxy.state().isWorseThan(byChecks.state())
+                                || (byHaproxy.kind() == null
+                                        && !byHaproxy.state().isWorseThan(byChecks.state()))
                         ? byChecks
                         : byHaproxy;
         boolean isNew =
@@ -279,7 +279,7 @@ final class ServiceEvaluator {
                         .filter(other -> other.balancer().node().equals(route.balancer().node()))
                         .anyMatch(other -> other.backend().up() > 0);
         return backend.differences().isEmpty()
-                && (backend.published() || !backend.routed() && isServed);
+                && (backend.published() || (!backend.routed() && isServed));
     }
 
     /**
@@ -300,7 +300,7 @@ final class ServiceEvaluator {
                         .toList();
         if (isClosed(key)
                 || hasExpired(key)
-                || routes.isEmpty() && !(leftWithNode && isWithin(removal, DISAPPEARANCE_TTL))) {
+                || (routes.isEmpty() && !(leftWithNode && isWithin(removal, DISAPPEARANCE_TTL)))) {
             return null;
         }
         String name =

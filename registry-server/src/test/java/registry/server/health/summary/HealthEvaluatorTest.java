@@ -220,7 +220,7 @@ class HealthEvaluatorTest {
     private void register(String service, String node, String state) {
         int changes = state.equals("flapping") ? 6 : state.equals("flapping-down") ? 7 : 1;
         for (int i = 0; i < changes; i++) {
-            boolean passes = state.equals("passing") || changes > 1 && i % 2 == 1;
+            boolean passes = state.equals("passing") || (changes > 1 && i % 2 == 1);
             boolean maintained = state.equals("maintenance");
             String id =
                     maintained
