@@ -176,7 +176,7 @@ final class GuidesTest extends ControllerFixture {
 
     /** Follows a recipe and returns the port of its first service. */
     private int serve(Recipe recipe) throws IOException {
-        return port(follow(recipe).services().getFirst().bind());
+        return port(follow(recipe).services().getFirst().listener().bind());
     }
 
     /** Registers a second HAProxy as an instance, which responds with a log-format expression. */
@@ -234,10 +234,11 @@ final class GuidesTest extends ControllerFixture {
                             ? port(
                                     List.of(
                                             config.haproxy()
+                                                    .generated()
                                                     .template()
                                                     .text()
                                                     .replaceFirst("(?s).*bind (\\S+).*", "$1")))
-                            : port(config.services().getFirst().bind());
+                            : port(config.services().getFirst().listener().bind());
             assertThat(get(port, "git.example.org").response()).endsWith("git");
             assertThat(get(port, "www.example.org").response()).endsWith("www");
             assertThat(www.lastRequest().contains("x-forwarded-proto: https"))
@@ -261,7 +262,11 @@ final class GuidesTest extends ControllerFixture {
                             recipe.template());
             ControllerConfig config = follow(recipe);
             String challengePort =
-                    config.haproxy().template().text().replaceFirst("(?s).*:(\\d+).*", "$1");
+                    config.haproxy()
+                            .generated()
+                            .template()
+                            .text()
+                            .replaceFirst("(?s).*:(\\d+).*", "$1");
             int http = port(config.frontends().getFirst().bind());
             int https = port(config.frontends().getLast().bind());
             assertThat(httpGet(http, SITE, "/a")).contains("location: https://" + SITE + "/a");

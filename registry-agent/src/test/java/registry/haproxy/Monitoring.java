@@ -150,7 +150,7 @@ final class Monitoring {
         }
         var random = new Random(Long.getLong("registry.seed", 1));
         var statuses = new StringBuilder();
-        String file = Files.readString(config.haproxy().config());
+        String file = Files.readString(config.haproxy().installation().config());
         for (MatchResult bind : BIND.matcher(file).results().toList()) {
             String options =
                     "curl -sk -m60 -Z --parallel-immediate --parallel-max 20 --noproxy * -w \\nstatus=%{http_code}\\n --connect-to ::"

@@ -107,9 +107,11 @@ final class RecipesTest {
                             Redirect.appendTo(directory.resolve("haproxy.log").toFile()))) {
                 controller.start();
                 await().untilAsserted(() -> assertAllInstancesUp(controller, config));
-                var master = new UnixRuntimeApi(config.haproxy().masterSocket(), SOCKET_TIMEOUT);
+                var master =
+                        new UnixRuntimeApi(
+                                config.haproxy().installation().masterSocket(), SOCKET_TIMEOUT);
                 // Without forwarding, a reload can close a connection just as a client reuses it.
-                String file = Files.readString(config.haproxy().config());
+                String file = Files.readString(config.haproxy().installation().config());
                 boolean forwards =
                         file.split("\n(frontend|listen) ").length
                                 == file.split("idle-close-on-response").length;
@@ -151,7 +153,7 @@ final class RecipesTest {
         }
         for (var entry : users.entrySet()) {
             boolean usesTls =
-                    entry.getValue().stream().anyMatch(service -> service.serverTls() != null);
+                    entry.getValue().stream().anyMatch(service -> service.servers().tls() != null);
             ServerSocketFactory sockets =
                     usesTls ? tls.getServerSocketFactory() : ServerSocketFactory.getDefault();
             for (int number = 0; number < INSTANCES; number++) {
@@ -162,12 +164,14 @@ final class RecipesTest {
                 config.publish().forEach(rule -> tags.add(rule.tag()));
                 String address = "127.0.0.1";
                 for (ServiceConfig service : entry.getValue()) {
-                    tags.addAll(service.tags());
-                    meta.putAll(service.meta());
-                    if (service.portFromMeta() != null) {
-                        meta.put(service.portFromMeta(), Integer.toString(backend.port()));
+                    tags.addAll(service.selector().tags());
+                    meta.putAll(service.selector().meta());
+                    if (service.addressing().portFromMeta() != null) {
+                        meta.put(
+                                service.addressing().portFromMeta(),
+                                Integer.toString(backend.port()));
                     }
-                    address = service.hostnames() ? "localhost" : address;
+                    address = service.addressing().hostnames() ? "localhost" : address;
                 }
                 String fields =
                         "\"Address\":\"%s\",\"Tags\":%s,\"Meta\":%s"
@@ -182,12 +186,19 @@ final class RecipesTest {
 
     private static List<Target> targets(ControllerConfig config) {
         String template =
-                config.haproxy().template() == null ? "" : config.haproxy().template().text();
+                config.haproxy().generated().template() == null
+                        ? ""
+                        : config.haproxy().generated().template().text();
         List<Target> targets = new ArrayList<>();
         for (ServiceConfig service : config.services()) {
-            for (String bind : service.bind()) {
+            for (String bind : service.listener().bind()) {
                 targets.add(
-                        new Target(service.service(), port(bind), service.tls() != null, "x", "/"));
+                        new Target(
+                                service.service(),
+                                port(bind),
+                                service.listener().tls() != null,
+                                "x",
+                                "/"));
             }
             Matcher listenSection =
                     Pattern.compile("listen " + service.key() + "\\s+bind (.*)").matcher(template);
@@ -233,6 +244,7 @@ final class RecipesTest {
         if (frontend.bind().isEmpty()) {
             String bind =
                     config.haproxy()
+                            .generated()
                             .template()
                             .text()
                             .replaceFirst("(?s).*\\bfrontend \\S+\\s+bind ([^\\n]*).*", "$1");

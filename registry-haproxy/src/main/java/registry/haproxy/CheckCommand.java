@@ -48,7 +48,8 @@ final class CheckCommand {
         System.out.println(file + " is valid: services=" + baseConfig.services().size());
         var renderer = new ConfigRenderer(config);
         config.services().stream()
-                .filter(service -> renderer.usesBalanceFirst(service) && !service.singleWriter())
+                .filter(service ->
+                        renderer.usesBalanceFirst(service) && !service.balancing().singleWriter())
                 .forEach(service ->
                         System.err.printf(
                                 "%s: warning: services.%s: with \"balance first\", each HAProxy may "
@@ -61,8 +62,8 @@ final class CheckCommand {
                                 "%s: warning: services.%s: no frontend sends traffic to this service; "
                                         + "set bind, add a route, or select it with use_backend%n",
                                 file, service.key()));
-        if (config.haproxy().masterSocket() == null
-                && config.services().stream().anyMatch(ServiceConfig::singleWriter)) {
+        if (config.haproxy().installation().masterSocket() == null
+                && config.services().stream().anyMatch(each -> each.balancing().singleWriter())) {
             System.err.printf(
                     "%s: warning: without a master socket, single_writer cannot close "
                             + "connections in old HAProxy workers; set haproxy.master_socket "
@@ -91,13 +92,17 @@ final class CheckCommand {
         Stream<String> userLines =
                 Stream.concat(
                         config.frontends().stream().flatMap(each -> each.frontend().stream()),
-                        config.services().stream().flatMap(each -> each.frontend().stream()));
-        return service.bind().isEmpty()
+                        config.services().stream()
+                                .flatMap(each -> each.listener().lines().stream()));
+        return service.listener().bind().isEmpty()
                 && service.routes().isEmpty()
-                && config.haproxy().template() == null
-                && config.haproxy().files().equals(List.of(config.haproxy().config()))
+                && config.haproxy().generated().template() == null
+                && config.haproxy()
+                        .installation()
+                        .files()
+                        .equals(List.of(config.haproxy().installation().config()))
                 && config.services().stream()
-                        .noneMatch(other -> service.key().equals(other.standby()))
+                        .noneMatch(other -> service.key().equals(other.failover().standby()))
                 && config.frontends().stream()
                         .noneMatch(each -> service.key().equals(each.defaultService()))
                 && userLines.noneMatch(line ->

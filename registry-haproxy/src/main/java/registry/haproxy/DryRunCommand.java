@@ -23,10 +23,10 @@ final class DryRunCommand {
     static int run(Flags flags) throws IOException, InterruptedException {
         ControllerConfig config = PublishedServices.fetch(HaproxyMain.readConfig(flags));
         var desired = CatalogWatches.fetch(config);
-        Path socket = config.haproxy().socket();
+        Path socket = config.haproxy().installation().socket();
         Worker worker;
         try (RuntimeApi.Session session =
-                WorkerApi.of(socket, config.haproxy().masterSocket()).connect()) {
+                WorkerApi.of(socket, config.haproxy().installation().masterSocket()).connect()) {
             worker = Worker.read(session, config);
         } catch (IOException e) {
             worker = null;

@@ -81,7 +81,7 @@ final class HaproxyController implements AutoCloseable {
         InetSocketAddress listen = config.listen();
         statusServer = listen == null ? null : new StatusServer(listen, board);
         DesiredState desired = DesiredState.of(config);
-        RuntimeApi worker = WorkerApi.of(haproxy.socket(), masterSocket);
+        RuntimeApi worker = WorkerApi.of(haproxy.installation().socket(), masterSocket);
         var probe = new HaproxyProbe(haproxy, worker, masterSocket, process);
         catalogWatches = new CatalogWatches(desired, _ -> wakeReconciler());
         reconciler =
@@ -108,7 +108,7 @@ final class HaproxyController implements AutoCloseable {
     }
 
     private static @Nullable Path masterSocket(ControllerConfig config, boolean supervise) {
-        Path configured = config.haproxy().masterSocket();
+        Path configured = config.haproxy().installation().masterSocket();
         return configured == null && supervise
                 ? config.dataDir().resolve("haproxy-master.sock")
                 : configured;

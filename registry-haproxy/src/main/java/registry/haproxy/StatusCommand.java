@@ -39,9 +39,9 @@ final class StatusCommand {
                 "registry-haproxy: %s reloads=%s",
                 isRunning ? "pid=" + pid : "not running", report == null ? 0 : report.reloads());
         boolean ok = true;
-        Path socket = config.haproxy().socket();
+        Path socket = config.haproxy().installation().socket();
         try (RuntimeApi.Session session =
-                WorkerApi.of(socket, config.haproxy().masterSocket()).connect()) {
+                WorkerApi.of(socket, config.haproxy().installation().masterSocket()).connect()) {
             printLine("haproxy: running config_version=%s", Worker.readVersion(session));
         } catch (IOException e) {
             printLine("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.Generated;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
@@ -453,24 +454,11 @@ final class ControllerFaultTest extends ControllerFixture {
         return new ControllerConfig(
                 config.file(),
                 config.agents(),
-                null,
-                null,
-                config.waitTime(),
                 config.dataDir(),
                 config.listen(),
                 new HaproxyConfig(
-                        haproxy.config(),
-                        haproxy.files(),
-                        haproxy.socket(),
-                        haproxy.masterSocket(),
-                        haproxy.stateFile(),
-                        haproxy.binary(),
-                        null,
-                        null,
-                        haproxy.timeout(),
-                        null,
-                        null,
-                        null,
+                        haproxy.installation(),
+                        new Generated(null, null, haproxy.generated().timeout(), null, null, null),
                         null),
                 config.frontends(),
                 config.publish(),

@@ -233,7 +233,7 @@ final class CachedService {
         if (!isKnown()) {
             return Optional.empty();
         }
-        if ((emptySince != null && !now.isBefore(emptySince.plus(service.onEmpty())))
+        if ((emptySince != null && !now.isBefore(emptySince.plus(service.retention().onEmpty())))
                 || isDeregistered(now)) {
             return Optional.of(List.of());
         }
@@ -263,7 +263,7 @@ final class CachedService {
 
     private boolean isExpired(Endpoint endpoint, ServiceConfig service, Instant now) {
         Instant since = drainingSince.get(endpoint);
-        return since != null && !now.isBefore(since.plus(service.drain()));
+        return since != null && !now.isBefore(since.plus(service.retention().drain()));
     }
 
     DesiredState.View view(ServiceConfig config, Instant now) {

@@ -2,7 +2,6 @@ package registry.haproxy.catalog;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -10,9 +9,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.Agents;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
@@ -28,7 +29,7 @@ public final class CatalogWatches implements AutoCloseable {
     private final Map<ServiceConfig, RunningWatch> watches = new HashMap<>();
 
     @GuardedBy("this")
-    private List<?> agentSettings = List.of();
+    private @Nullable Agents agentSettings;
 
     private volatile List<RegistryClient> clients = List.of();
 
@@ -64,12 +65,9 @@ public final class CatalogWatches implements AutoCloseable {
      * changed, all watches are restarted.
      */
     public synchronized void watch(ControllerConfig config) {
-        List<?> settings =
-                Arrays.asList(
-                        config.agents(), config.token(), config.agentsTls(), config.waitTime());
-        if (!settings.equals(agentSettings)) {
+        if (!config.agents().equals(agentSettings)) {
             close();
-            agentSettings = settings;
+            agentSettings = config.agents();
             clients = clients(config);
         }
         Set<ServiceConfig> obsolete = new HashSet<>(watches.keySet());
@@ -79,7 +77,8 @@ public final class CatalogWatches implements AutoCloseable {
         for (ServiceConfig service : config.services()) {
             if (!watches.containsKey(service)) {
                 var watch =
-                        new ServiceWatch(clients, service, config.waitTime(), desired, onChange);
+                        new ServiceWatch(
+                                clients, service, config.agents().waitTime(), desired, onChange);
                 Thread thread = Thread.ofVirtual().name("watch-" + service.key()).start(watch);
                 watches.put(service, new RunningWatch(watch, thread));
             }
@@ -92,8 +91,10 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     public static List<RegistryClient> clients(ControllerConfig config) {
-        return config.agents().stream()
-                .map(agent -> new RegistryClient(agent, config.token(), config.clientTls()))
+        return config.agents().addresses().stream()
+                .map(agent ->
+                        new RegistryClient(
+                                agent, config.agents().token(), config.agents().clientTls()))
                 .toList();
     }
 
@@ -104,11 +105,13 @@ public final class CatalogWatches implements AutoCloseable {
      */
     static String path(ServiceConfig service) {
         var query = new UrlQuery();
-        service.tags().forEach(tag -> query.add("tag", tag));
-        service.nodeMeta().forEach((key, value) -> query.add("node-meta", key + ":" + value));
-        query.addIfNotEmpty("filter", Objects.requireNonNullElse(service.filter(), ""));
-        query.addIfNotEmpty("dc", Objects.requireNonNullElse(service.datacenter(), ""));
-        if (service.singleWriter()) {
+        service.selector().tags().forEach(tag -> query.add("tag", tag));
+        service.selector()
+                .nodeMeta()
+                .forEach((key, value) -> query.add("node-meta", key + ":" + value));
+        query.addIfNotEmpty("filter", Objects.requireNonNullElse(service.selector().filter(), ""));
+        query.addIfNotEmpty("dc", Objects.requireNonNullElse(service.selector().datacenter(), ""));
+        if (service.balancing().singleWriter()) {
             query.add("passing-index", "1");
         }
         return UrlQuery.path("/v1/health/service/", service.service()) + query.encoded();
@@ -126,7 +129,8 @@ public final class CatalogWatches implements AutoCloseable {
         List<RegistryClient> clients = clients(config);
         for (ServiceConfig service : config.services()) {
             try (var watch =
-                    new ServiceWatch(clients, service, config.waitTime(), desired, _ -> {})) {
+                    new ServiceWatch(
+                            clients, service, config.agents().waitTime(), desired, _ -> {})) {
                 watch.queryOnce();
             }
         }

@@ -254,20 +254,22 @@ public final class DesiredState {
             return cached;
         }
         String query = CatalogWatches.path(service);
-        if (!service.meta().isEmpty()) {
-            query += " " + service.meta();
+        if (!service.selector().meta().isEmpty()) {
+            query += " " + service.selector().meta();
         }
-        if (service.port() != null) {
-            query += " port=" + service.port();
+        if (service.addressing().port() != null) {
+            query += " port=" + service.addressing().port();
         }
-        if (service.portFromMeta() != null) {
-            query += " port_from_meta=" + service.portFromMeta();
+        if (service.addressing().portFromMeta() != null) {
+            query += " port_from_meta=" + service.addressing().portFromMeta();
         }
-        if (service.hostnames()) {
+        if (service.addressing().hostnames()) {
             query += " hostnames";
         }
-        if (!service.split().isEmpty()) {
-            query += " split=" + service.split().stream().map(Subset::selectors).toList();
+        if (!service.balancing().split().isEmpty()) {
+            query +=
+                    " split="
+                            + service.balancing().split().stream().map(Subset::selectors).toList();
         }
         if (cached == null || !cached.query.equals(query)) {
             cached = new CachedService(query, false);

@@ -16,8 +16,10 @@ import org.jspecify.annotations.Nullable;
 import registry.api.HealthCheck;
 import registry.api.Weights;
 import registry.haproxy.catalog.HealthEntries.Entry;
+import registry.haproxy.config.ControllerConfig.MinHealth;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
+import registry.haproxy.config.ControllerConfig.WeightSource;
 import registry.haproxy.config.LogSanitizer;
 
 /**
@@ -88,7 +90,8 @@ public record HealthResponse(
         Set<Endpoint> unselected = new HashSet<>();
         List<SkippedInstance> skipped = new ArrayList<>(response.malformed());
         List<DesiredServer> held = new ArrayList<>();
-        for (Entry entry : service.singleWriter() ? withoutStandbys(entries, service) : entries) {
+        for (Entry entry :
+                service.balancing().singleWriter() ? withoutStandbys(entries, service) : entries) {
             String node = entry.node().node();
             String id = entry.service().id();
             String name = LogSanitizer.of(node + "/" + id);
@@ -133,7 +136,7 @@ public record HealthResponse(
 
     /** Returns the addresses that get a server. A writer's choice must not depend on history. */
     private static List<InetAddress> served(HostAddresses addresses, ServiceConfig service) {
-        return service.singleWriter()
+        return service.balancing().singleWriter()
                 ? addresses.current().subList(0, 1)
                 : Stream.concat(addresses.current().stream(), addresses.held().keySet().stream())
                         .toList();
@@ -239,13 +242,13 @@ public record HealthResponse(
                 draining = true;
             }
         }
-        if (warning && service.health().equals("passing")) {
+        if (warning && service.selector().health() == MinHealth.PASSING) {
             return Optional.empty();
         }
         Weights weights = entry.service().weights();
         int registered = warning ? weights.warning() : weights.passing();
-        int weight = service.weights().equals("registration") ? registered : 1;
-        int subset = subset(entry, service.split());
+        int weight = service.balancing().weights() == WeightSource.REGISTRATION ? registered : 1;
+        int subset = subset(entry, service.balancing().split());
         return Optional.of(new DesiredServer(endpoint, weight, draining, name, subset));
     }
 
@@ -269,7 +272,7 @@ public record HealthResponse(
     }
 
     private static boolean hasMeta(Entry entry, ServiceConfig service) {
-        return containsAll(entry.service().meta(), service.meta());
+        return containsAll(entry.service().meta(), service.selector().meta());
     }
 
     private static boolean containsAll(

@@ -105,7 +105,7 @@ final class HostResolver implements AutoCloseable {
                                 if (isFirst.getAndSet(false)) {
                                     firstLookups.countDown();
                                 }
-                                return service.resolveInterval();
+                                return service.addressing().resolveInterval();
                             });
             refreshers.put(name, refresher);
             refresher.start();

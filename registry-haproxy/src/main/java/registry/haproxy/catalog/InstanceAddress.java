@@ -40,7 +40,7 @@ record InstanceAddress(String host, int port) {
                     "address "
                             + LogSanitizer.quoted(host)
                             + " is not an IP address or a host name");
-        } else if (!service.hostnames()) {
+        } else if (!service.addressing().hostnames()) {
             throw new IllegalArgumentException(
                     "address %s is not an IP address; set \"hostnames: true\" to resolve it"
                             .formatted(LogSanitizer.quoted(host)));
@@ -49,10 +49,10 @@ record InstanceAddress(String host, int port) {
     }
 
     private static int port(NodeService instance, ServiceConfig service) {
-        if (service.port() != null) {
-            return service.port();
+        if (service.addressing().port() != null) {
+            return service.addressing().port();
         }
-        String key = service.portFromMeta();
+        String key = service.addressing().portFromMeta();
         if (key == null) {
             return parsePort(Integer.toString(instance.port()));
         }

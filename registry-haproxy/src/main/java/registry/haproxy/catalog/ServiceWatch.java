@@ -152,7 +152,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private boolean rejectsFilter(RegistryClient client) throws InterruptedException {
         String path = CatalogWatches.path(service);
         try {
-            return service.filter() != null
+            return service.selector().filter() != null
                     && client.get(SELECTOR_PARAMETERS.matcher(path).replaceAll(""), REQUEST_TIMEOUT)
                             .isOk()
                     && !client.get(path, REQUEST_TIMEOUT).isOk();
@@ -211,7 +211,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             log.info("service query recovered: service={} agent={}", service.key(), client.agent());
             failures = 0;
         }
-        if (service.hostnames()) {
+        if (service.addressing().hostnames()) {
             resolveAndPublish(new Response(entries, unfiltered, responseIndex));
         } else {
             publish(

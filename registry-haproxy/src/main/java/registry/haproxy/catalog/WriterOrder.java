@@ -32,11 +32,13 @@ final class WriterOrder {
         // The response does not show when the instance started to match the configured tags,
         // metadata or filter. Assume the latest possible time: the last change to the service or
         // the node, depending on which of them the settings apply to.
-        boolean hasFilter = service.filter() != null;
-        if (hasFilter || !service.tags().isEmpty() || !service.meta().isEmpty()) {
+        boolean hasFilter = service.selector().filter() != null;
+        if (hasFilter
+                || !service.selector().tags().isEmpty()
+                || !service.selector().meta().isEmpty()) {
             index = Math.max(index, instance.modifyIndex());
         }
-        if (hasFilter || !service.nodeMeta().isEmpty()) {
+        if (hasFilter || !service.selector().nodeMeta().isEmpty()) {
             index = Math.max(index, entry.node().modifyIndex());
         }
         return index;

@@ -252,7 +252,7 @@ public final class ConfigReader {
      * settings that HAProxy would accept but never use.
      */
     private void checkConflicts(ControllerConfig config) {
-        AgentsTls tls = config.agentsTls();
+        AgentsTls tls = config.agents().tls();
         if (tls != null && tls.key() != null && tls.certificate() == null) {
             document.addError("agents_tls.key", "requires agents_tls.certificate");
         }
@@ -261,7 +261,7 @@ public final class ConfigReader {
         for (FrontendConfig frontend : config.frontends()) {
             frontendKeys.add(frontend.key());
             checkUnique(owners, "frontends." + frontend.key(), "bind", frontend.bind());
-            if (frontend.bind().isEmpty() && config.haproxy().template() == null) {
+            if (frontend.bind().isEmpty() && config.haproxy().generated().template() == null) {
                 document.addError(
                         "frontends." + frontend.key() + ".bind",
                         "missing: set the address that HAProxy listens on");
@@ -282,14 +282,14 @@ public final class ConfigReader {
             String path = "services." + service.key();
             ServiceConfig backup = service;
             for (int steps = 0; backup != null && steps < services.size(); steps++) {
-                backup = services.get(backup.standby());
+                backup = services.get(backup.failover().standby());
             }
             if (backup != null) {
                 document.addError(
                         path + ".backup",
                         "backup services form a cycle that includes " + backup.key());
             }
-            if (!service.bind().isEmpty() && frontendKeys.contains(service.key())) {
+            if (!service.listener().bind().isEmpty() && frontendKeys.contains(service.key())) {
                 document.addError(
                         path,
                         "a service with bind cannot have the same name as a frontend; rename "
@@ -297,8 +297,8 @@ public final class ConfigReader {
                                 + service.key()
                                 + "\"");
             }
-            checkUnique(owners, path, "bind", service.bind());
-            validateSplit(path, service.split());
+            checkUnique(owners, path, "bind", service.listener().bind());
+            validateSplit(path, service.balancing().split());
             service.routes()
                     .forEach(route -> checkRoute(path, service, route, frontendKeys, owners));
         }
@@ -314,8 +314,9 @@ public final class ConfigReader {
         for (int i = 0; i < config.publish().size(); i++) {
             checkRule("publish[" + i + "]", config.publish().get(i), frontendKeys, owners);
         }
-        if (config.haproxy().template() != null) {
-            Set<String> undefined = config.haproxy().template().serviceDirectives().keySet();
+        if (config.haproxy().generated().template() != null) {
+            Set<String> undefined =
+                    config.haproxy().generated().template().serviceDirectives().keySet();
             undefined.removeAll(services.keySet());
             undefined.forEach(key ->
                     document.addError(
@@ -336,7 +337,7 @@ public final class ConfigReader {
                     path + ".host",
                     "expected {name} in host or path, as in \"{name}.example.org\" or \"/api/{name}\"");
         }
-        validateSplit(path, rule.services("name", Set.of()).getFirst().split());
+        validateSplit(path, rule.services("name", Set.of()).getFirst().balancing().split());
         checkUnique(
                 owners,
                 path,

@@ -1,6 +1,7 @@
 package registry.haproxy.config;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Path;
@@ -20,7 +21,8 @@ import registry.common.tls.TlsFiles;
 /**
  * The validated configuration of the controller. The components of this record and its nested
  * records correspond to the keys in {@code registry-haproxy.schema.json}. A component is null if
- * its key is absent and has no default.
+ * its key is absent and has no default. A component with {@code @JsonUnwrapped} groups related keys
+ * that have no section of their own in the file.
  *
  * @param file the name of the configuration file, without its directory
  * @param unpublishedServices the services that match a publish rule but cannot be published, each
@@ -28,10 +30,8 @@ import registry.common.tls.TlsFiles;
  */
 public record ControllerConfig(
         String file,
-        List<URI> agents,
-        @Nullable AgentsTls agentsTls,
-        @Nullable String token,
-        @JsonProperty("wait") Duration waitTime,
+        // The property is renamed, because it would otherwise capture the key "agents".
+        @JsonUnwrapped @JsonProperty("agent_settings") Agents agents,
         Path dataDir,
         @Nullable InetSocketAddress listen,
         HaproxyConfig haproxy,
@@ -40,21 +40,11 @@ public record ControllerConfig(
         List<ServiceConfig> services,
         List<String> unpublishedServices) {
 
-    public ControllerConfig {
-        agents =
-                agents.stream()
-                        .map(agent -> URI.create(agent.toString().replaceFirst("/$", "")))
-                        .toList();
-    }
-
     /** Returns a copy with the given services and unpublished services. */
     public ControllerConfig with(List<ServiceConfig> newServices, List<String> newUnpublished) {
         return new ControllerConfig(
                 file,
                 agents,
-                agentsTls,
-                token,
-                waitTime,
                 dataDir,
                 listen,
                 haproxy,
@@ -80,12 +70,13 @@ public record ControllerConfig(
         Map<String, @Nullable Object> settings = new TreeMap<>();
         settings.put("data_dir", dataDir);
         settings.put("listen", listen);
-        settings.put("haproxy.config", haproxy.config());
-        settings.put("haproxy.files", haproxy.files());
-        settings.put("haproxy.socket", haproxy.socket());
-        settings.put("haproxy.master_socket", haproxy.masterSocket());
-        settings.put("haproxy.state_file", haproxy.stateFile());
-        settings.put("haproxy.binary", haproxy.binary());
+        Installation installation = haproxy.installation();
+        settings.put("haproxy.config", installation.config());
+        settings.put("haproxy.files", installation.files());
+        settings.put("haproxy.socket", installation.socket());
+        settings.put("haproxy.master_socket", installation.masterSocket());
+        settings.put("haproxy.state_file", installation.stateFile());
+        settings.put("haproxy.binary", installation.binary());
         return settings;
     }
 
@@ -97,25 +88,10 @@ public record ControllerConfig(
         return new ControllerConfig(
                 file,
                 agents,
-                agentsTls,
-                token,
-                waitTime,
                 startup.dataDir,
                 startup.listen,
                 new HaproxyConfig(
-                        startup.haproxy.config(),
-                        startup.haproxy.files(),
-                        startup.haproxy.socket(),
-                        startup.haproxy.masterSocket(),
-                        startup.haproxy.stateFile(),
-                        startup.haproxy.binary(),
-                        haproxy.template(),
-                        haproxy.maxConnections(),
-                        haproxy.timeout(),
-                        haproxy.statsPage(),
-                        haproxy.trustedProxies(),
-                        haproxy.global(),
-                        haproxy.defaults()),
+                        startup.haproxy.installation(), haproxy.generated(), haproxy.statsPage()),
                 frontends,
                 publish,
                 services,
@@ -127,9 +103,22 @@ public record ControllerConfig(
         return dataDir.resolve("routes-" + key + ".map");
     }
 
-    /** Returns the TLS settings for connections to the agents. */
-    public ClientTls clientTls() {
-        return agentsTls == null ? ClientTls.DEFAULT : agentsTls.client();
+    /** How the controller queries the agents. */
+    public record Agents(
+            @JsonProperty("agents") List<URI> addresses,
+            @JsonProperty("agents_tls") @Nullable AgentsTls tls,
+            @Nullable String token,
+            @JsonProperty("wait") Duration waitTime) {
+        public Agents {
+            addresses =
+                    addresses.stream()
+                            .map(agent -> URI.create(agent.toString().replaceFirst("/$", "")))
+                            .toList();
+        }
+
+        public ClientTls clientTls() {
+            return tls == null ? ClientTls.DEFAULT : tls.client();
+        }
     }
 
     public record AgentsTls(
@@ -156,16 +145,24 @@ public record ControllerConfig(
     }
 
     public record HaproxyConfig(
+            @JsonUnwrapped Installation installation,
+            @JsonUnwrapped Generated generated,
+            @Nullable String statsPage) {}
+
+    /** The files, sockets and binary of HAProxy. Changing them requires a restart. */
+    public record Installation(
             Path config,
             List<Path> files,
             Path socket,
             @Nullable Path masterSocket,
             Path stateFile,
-            String binary,
+            String binary) {}
+
+    /** The settings for the parts of {@code haproxy.cfg} that all services share. */
+    public record Generated(
             @Nullable ConfigTemplate template,
             @Nullable Integer maxConnections,
             Timeouts timeout,
-            @Nullable String statsPage,
             List<String> trustedProxies,
             List<String> global,
             List<String> defaults) {}
@@ -217,44 +214,97 @@ public record ControllerConfig(
     /**
      * The settings of one service and its HAProxy backend.
      *
-     * @param standby the key of the backup service, or null if there is none. If {@code backup}
-     *     names a datacenter, this is the key of the service that {@link ConfigReader} generates
-     *     for that datacenter.
-     * @param slots the minimum number of server slots, or 0 to derive the number from the instance
-     *     count
-     * @param onEmpty how long the last known instances are kept when no instance is healthy
+     * @param backend the user's lines for the {@code backend} section
      */
     public record ServiceConfig(
             String key,
+            Mode mode,
+            @JsonUnwrapped Selector selector,
+            @JsonUnwrapped Addressing addressing,
+            @JsonUnwrapped Retention retention,
+            @JsonUnwrapped Balancing balancing,
+            @JsonUnwrapped Failover failover,
+            @JsonUnwrapped Listener listener,
+            @JsonProperty("route") List<Route> routes,
+            @JsonUnwrapped Servers servers,
+            CheckConfig check,
+            List<String> backend) {
+        /** Returns the name of the service in the catalog. */
+        public String service() {
+            return selector.service();
+        }
+    }
+
+    /** Which instances of the catalog belong to a backend. */
+    public record Selector(
             String service,
             List<String> tags,
             Map<String, String> nodeMeta,
             Map<String, String> meta,
             @Nullable String filter,
             @Nullable String datacenter,
-            @Nullable String backup,
-            @Nullable String standby,
+            MinHealth health) {}
+
+    /** The worst check status with which an instance receives traffic. */
+    public enum MinHealth {
+        PASSING,
+        WARNING
+    }
+
+    /** How the address and port of a server are derived from a registration. */
+    public record Addressing(
             @Nullable Integer port,
             @Nullable String portFromMeta,
             boolean hostnames,
-            Duration resolveInterval,
-            Mode mode,
+            Duration resolveInterval) {}
+
+    /**
+     * How long instances stay in use after they are no longer selected.
+     *
+     * @param onEmpty how long the last known instances are kept when no instance is healthy
+     */
+    public record Retention(Duration onEmpty, Duration drain) {}
+
+    /** How the traffic is divided between the instances. */
+    public record Balancing(
+            @JsonProperty("balance") String algorithm,
+            WeightSource weights,
+            List<Subset> split,
+            boolean singleWriter) {}
+
+    public enum WeightSource {
+        REGISTRATION,
+        EQUAL
+    }
+
+    /**
+     * Where the traffic goes while a service has no usable instance.
+     *
+     * @param standby the key of the backup service, or null if there is none. If {@code backup}
+     *     names a datacenter, this is the key of the service that {@link ConfigReader} generates
+     *     for that datacenter.
+     */
+    public record Failover(@Nullable String backup, @Nullable String standby) {}
+
+    /**
+     * The frontend that is dedicated to a service. It exists only if {@code bind} is not empty.
+     *
+     * @param lines the user's lines for the {@code frontend} section
+     */
+    public record Listener(
             List<String> bind,
             @Nullable BindTls tls,
-            @JsonProperty("route") List<Route> routes,
-            String balance,
+            @JsonProperty("frontend") List<String> lines) {}
+
+    /**
+     * The {@code server} lines of a backend.
+     *
+     * @param slots the minimum number of slots, or 0 to derive the number from the instance count
+     */
+    public record Servers(
             int slots,
-            CheckConfig check,
-            @Nullable ServerTls serverTls,
-            String serverOptions,
-            String health,
-            String weights,
-            List<Subset> split,
-            boolean singleWriter,
-            Duration onEmpty,
-            Duration drain,
-            List<String> frontend,
-            List<String> backend) {}
+            @JsonProperty("server_tls") @Nullable ServerTls tls,
+            @JsonProperty("server_options") String options) {}
 
     /**
      * One entry of a service's {@code split}. An instance matches the subset if it has all of the
@@ -298,17 +348,17 @@ public record ControllerConfig(
         NONE
     }
 
-    /**
-     * The health check settings of a service. The intervals, the timeout, {@code fall} and {@code
-     * rise} are null if they are not configured. {@code CheckPolicy} then chooses their values,
-     * based on the HAProxy directives that apply to the backend.
-     */
+    /** The health check settings of a service. */
     public record CheckConfig(
-            CheckType type,
-            String method,
-            String path,
-            @Nullable String host,
-            String expect,
+            CheckType type, @JsonUnwrapped HttpCheck http, @JsonUnwrapped CheckTiming timing) {}
+
+    public record HttpCheck(String method, String path, @Nullable String host, String expect) {}
+
+    /**
+     * When a check runs, and how many results change a server's state. For a null component, {@code
+     * CheckPolicy} chooses a value based on the HAProxy directives that apply to the backend.
+     */
+    public record CheckTiming(
             @Nullable Duration interval,
             @Nullable Duration fastInterval,
             @Nullable Duration timeout,

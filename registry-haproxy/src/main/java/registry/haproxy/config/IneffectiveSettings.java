@@ -76,14 +76,15 @@ final class IneffectiveSettings {
         this.document = document;
         this.root = new Section("", original);
         this.config = config;
-        ConfigTemplate template = config.haproxy().template();
+        ConfigTemplate template = config.haproxy().generated().template();
         this.serviceDirectives = template == null ? Map.of() : template.serviceDirectives();
         this.templateSections =
                 template == null ? Map.of() : ConfigTemplate.settings(template.text());
     }
 
     void report() {
-        if (config.agents().stream().noneMatch(agent -> agent.getScheme().equals("https"))) {
+        if (config.agents().addresses().stream()
+                .noneMatch(agent -> agent.getScheme().equals("https"))) {
             reject(root, "none of the addresses in \"agents\" starts with https://", "agents_tls");
         }
         checkVerification(root.child("agents_tls"));
@@ -108,8 +109,8 @@ final class IneffectiveSettings {
 
     private void checkHaproxy(Section section) {
         HaproxyConfig haproxy = config.haproxy();
-        List<String> global = new ArrayList<>(haproxy.global());
-        ConfigTemplate template = haproxy.template();
+        List<String> global = new ArrayList<>(haproxy.generated().global());
+        ConfigTemplate template = haproxy.generated().template();
         if (template != null) {
             global.addAll(template.global());
             if (!hasLine(template.text(), "@defaults")) {

@@ -86,7 +86,7 @@ public final class Plan {
         var seen =
                 new Observation(
                         worker, null, false, null, new ConfigWriter.Written(0, null, null), null);
-        var state = new ReloadState(config.haproxy().config(), null, 0);
+        var state = new ReloadState(config.haproxy().installation().config(), null, 0);
         return new Plan(
                 new ConfigRenderer(config), desired.views(config.services()), true, seen, state, 0);
     }
@@ -96,7 +96,8 @@ public final class Plan {
         String key = service.key();
         Worker known = seen.lastKnown();
         List<Slot> slots = known == null ? List.of() : known.slots(key);
-        var weights = ServerWeights.assign(view.instances(), service.split(), health(slots));
+        var weights =
+                ServerWeights.assign(view.instances(), service.balancing().split(), health(slots));
         Backend backend = backend(state.running(), key);
         if (backend == null && isConfigured) {
             backend = renderer.backend(service, slots.size());
@@ -155,7 +156,7 @@ public final class Plan {
         boolean hidesWriter =
                 seen.worker() != null
                         && (WriterHandover.isPending(plan)
-                                || (service.singleWriter() && !plan.unplaced().isEmpty()));
+                                || (service.balancing().singleWriter() && !plan.unplaced().isEmpty()));
         placements.put(
                 key, hidesWriter ? Map.of() : SlotLayout.fill(plan.placed(), plan.unplaced()));
 

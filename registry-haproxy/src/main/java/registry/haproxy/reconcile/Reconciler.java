@@ -134,7 +134,10 @@ public final class Reconciler implements AutoCloseable {
                         clock,
                         reason -> loop.execute(() -> forceReload(reason)));
         this.reload =
-                new ReloadState(config.haproxy().config(), writer.readStructure(), configuredAt);
+                new ReloadState(
+                        config.haproxy().installation().config(),
+                        writer.readStructure(),
+                        configuredAt);
     }
 
     /** Starts the watches and the passes. */

@@ -131,7 +131,7 @@ public record SlotPlan(
         boolean keepsLast =
                 admission == Admission.AFTER_CHECK
                         && !hasUsableServer
-                        && !service.onEmpty().isZero()
+                        && !service.retention().onEmpty().isZero()
                         && instances.stream()
                                 .filter(DesiredServer::takesRequests)
                                 .anyMatch(each ->
@@ -153,14 +153,15 @@ public record SlotPlan(
                 plan.placed.put(slot.id(), slot.toDesiredServer());
             } else if (slot.isInService()) {
                 plan.removals.add(SlotChange.disable(service.key(), slot));
-                if (service.singleWriter()) {
+                if (service.balancing().singleWriter()) {
                     plan.removals.add(SlotChange.shutdown(service.key(), slot));
                 }
             } else if (slot.isUnused() || !isConnected.test(slot)) {
                 idle.add(slot);
-            } else if (service.singleWriter()) {
+            } else if (service.balancing().singleWriter()) {
                 plan.removals.add(SlotChange.shutdown(service.key(), slot));
-            } else if (slot.sinceChange() > Math.max(LINGER_SECONDS, service.drain().toSeconds())
+            } else if (slot.sinceChange()
+                            > Math.max(LINGER_SECONDS, service.retention().drain().toSeconds())
                     || expired.contains(slot.endpoint())) {
                 plan.cleanups.add(SlotChange.shutdown(service.key(), slot));
             }
@@ -189,7 +190,7 @@ public record SlotPlan(
                 .filter(slot -> slot.sinceChange() >= LINGER_SECONDS && !slot.isUnused())
                 .forEach(slot -> plan.cleanups.add(SlotChange.free(service.key(), slot)));
         if (!plan.additions.isEmpty()
-                && !service.singleWriter()
+                && !service.balancing().singleWriter()
                 && plan.unplaced.isEmpty()
                 && !hasUsableServer) {
             // No current server remains usable. Remove the old servers only after adding the new

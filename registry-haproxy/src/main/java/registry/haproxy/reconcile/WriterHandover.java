@@ -40,7 +40,7 @@ final class WriterHandover {
 
     /** Returns whether the plan has a new writer to put into service. */
     static boolean isPending(SlotPlan plan) {
-        return plan.service().singleWriter() && !plan.additions().isEmpty();
+        return plan.service().balancing().singleWriter() && !plan.additions().isEmpty();
     }
 
     /** Returns the plans without the changes that put a new writer into service. */

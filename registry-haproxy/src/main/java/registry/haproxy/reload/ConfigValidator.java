@@ -53,7 +53,8 @@ public final class ConfigValidator implements AutoCloseable {
 
     private static @Nullable String error(ControllerConfig config, Structure structure) {
         // HAProxy cannot start without this directory, but "haproxy -c" does not check it.
-        Path socketDirectory = Objects.requireNonNull(config.haproxy().socket().getParent());
+        Path socketDirectory =
+                Objects.requireNonNull(config.haproxy().installation().socket().getParent());
         try {
             return Files.isDirectory(socketDirectory)
                     ? new ConfigFile(config.haproxy()).validate(structure, config.dataDir())

@@ -127,7 +127,7 @@ public final class HaproxyProbe {
             workerSilentSince = null;
         } else if (wasUp) {
             // HAProxy may have been stopped for an upgrade.
-            version = HaproxyVersion.ofBinary(config.binary());
+            version = HaproxyVersion.ofBinary(config.installation().binary());
         }
         Processes processes = null;
         try {
@@ -146,7 +146,7 @@ public final class HaproxyProbe {
     /** Returns why HAProxy counts as down, or null if it does not. */
     public @Nullable String outage(long now) {
         return workerSilentSince != null && now - workerSilentSince >= WORKER_DOWN_TIMEOUT.toNanos()
-                ? "HAProxy is not responding on " + config.socket()
+                ? "HAProxy is not responding on " + config.installation().socket()
                 : null;
     }
 
@@ -178,7 +178,7 @@ public final class HaproxyProbe {
     }
 
     public void startIfSupervised() throws IOException {
-        if (process != null && Files.exists(config.config())) {
+        if (process != null && Files.exists(config.installation().config())) {
             process.ensureRunning();
         }
     }

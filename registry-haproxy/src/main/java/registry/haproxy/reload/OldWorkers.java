@@ -99,7 +99,8 @@ public final class OldWorkers {
             List<View> services,
             long now) {
         Map<String, Duration> drains = new HashMap<>(drainTimes.backends());
-        running.backends().forEach((key, backend) -> drains.put(key, backend.service().drain()));
+        running.backends()
+                .forEach((key, backend) -> drains.put(key, backend.service().retention().drain()));
         Map<Server, Slot> slots = track(worker.servers(), drains);
         Set<Server> expired = new HashSet<>();
         services.forEach(view ->

@@ -11,7 +11,9 @@ import org.jspecify.annotations.Nullable;
 import registry.api.duration.GoDuration;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ControllerConfig.CheckConfig;
+import registry.haproxy.config.ControllerConfig.CheckTiming;
 import registry.haproxy.config.ControllerConfig.CheckType;
+import registry.haproxy.config.ControllerConfig.HttpCheck;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
@@ -83,27 +85,28 @@ public record CheckPolicy(
      */
     static CheckPolicy of(ServiceConfig service, BackendSection section, boolean isGenerated) {
         CheckConfig check = service.check();
-        String userOptions = section.defaultServerOptions() + " " + service.serverOptions();
+        String userOptions = section.defaultServerOptions() + " " + service.servers().options();
         if (check.type() == CheckType.NONE) {
             boolean isChecked = hasOption(userOptions, "(agent-)?check");
             return new CheckPolicy(List.of(), "", isChecked, false, Admission.IMMEDIATE);
         }
         List<String> directives = new ArrayList<>();
         if (check.type() == CheckType.HTTP && (isGenerated || !section.definesCheck())) {
-            String host = Objects.requireNonNullElse(check.host(), service.key());
+            HttpCheck http = check.http();
+            String host = Objects.requireNonNullElse(http.host(), service.key());
             directives.add("option httpchk");
             directives.add(
                     "http-check send meth %s uri '%s' ver HTTP/1.1 hdr Host %s"
-                            .formatted(check.method(), check.path(), host));
-            directives.add("http-check expect status " + check.expect());
+                            .formatted(http.method(), http.path(), host));
+            directives.add("http-check expect status " + http.expect());
         }
         boolean isProtocolCheck = check.type() == CheckType.HTTP || !section.checkLines().isEmpty();
-        Duration timeout = check.timeout();
+        Duration timeout = check.timing().timeout();
         if (timeout == null && isProtocolCheck && !section.has("timeout check")) {
             // Without "timeout check", HAProxy uses the check interval as the timeout. Do the same,
             // but allow at least TIMEOUT.
             Duration interval =
-                    Optional.ofNullable(check.interval())
+                    Optional.ofNullable(check.timing().interval())
                             .or(() -> interval(userOptions))
                             .orElse(TIMEOUT);
             timeout = interval.compareTo(TIMEOUT) > 0 ? interval : TIMEOUT;
@@ -129,27 +132,27 @@ public record CheckPolicy(
     }
 
     private static boolean usesTls(ServiceConfig service, String userOptions) {
-        return service.serverTls() != null || hasOption(userOptions, "(check-)?ssl");
+        return service.servers().tls() != null || hasOption(userOptions, "(check-)?ssl");
     }
 
     private static String serverOptions(
             ServiceConfig service, String userOptions, Admission admission) {
-        CheckConfig check = service.check();
+        CheckTiming timing = service.check().timing();
         // HAProxy also uses the check interval as the connect timeout. With TLS, use a longer
         // interval to leave time for the handshake.
         Duration interval = usesTls(service, userOptions) ? TIMEOUT : INTERVAL;
-        Integer rise = check.rise();
+        Integer rise = timing.rise();
         if (rise != null && hasOption(userOptions, "slowstart")) {
             rise = Math.max(rise, RISE);
         }
         Duration effective =
-                Optional.ofNullable(check.interval())
+                Optional.ofNullable(timing.interval())
                         .or(() -> interval(userOptions))
                         .orElse(interval);
         boolean isSlow = effective.compareTo(MAX_RECOVERY_INTERVAL) > 0;
         // The user's "inter" comes with HAProxy's "fall 3", for which FAST_INTERVAL would mark a
         // server as down after a very short failure.
-        Duration fast = check.fastInterval();
+        Duration fast = timing.fastInterval();
         if (fast == null
                 && hasOption(userOptions, "inter")
                 && !hasOption(userOptions, "fastinter")) {
@@ -159,12 +162,12 @@ public record CheckPolicy(
         boolean setsDownInterval =
                 isSlow && admission != Admission.IMMEDIATE && !hasOption(userOptions, "downinter");
         return " check"
-                + option("inter", check.interval(), interval, userOptions)
+                + option("inter", timing.interval(), interval, userOptions)
                 + option("fastinter", fast, FAST_INTERVAL, userOptions)
                 + (setsDownInterval
                         ? " downinter " + ConfigLines.millis(MAX_RECOVERY_INTERVAL)
                         : "")
-                + option("fall", check.fall(), FALL, userOptions)
+                + option("fall", timing.fall(), FALL, userOptions)
                 + option("rise", rise, RISE, userOptions);
     }
 

@@ -60,7 +60,7 @@ public final class ConfigFile {
 
     ConfigFile(HaproxyConfig haproxy, Duration validationTimeout) {
         this.haproxy = haproxy;
-        this.path = haproxy.config();
+        this.path = haproxy.installation().config();
         this.validationTimeout = validationTimeout;
     }
 
@@ -183,12 +183,12 @@ public final class ConfigFile {
                                 log.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
                 return null;
             }
-            return HaproxyVersion.ofBinary(haproxy.binary())
+            return HaproxyVersion.ofBinary(haproxy.installation().binary())
                     .filter(version -> version.compareTo(HaproxyVersion.MIN_SUPPORTED) < 0)
                     .map(version ->
                             "%s is HAProxy %s, but %s or later is required"
                                     .formatted(
-                                            haproxy.binary(),
+                                            haproxy.installation().binary(),
                                             version,
                                             HaproxyVersion.MIN_SUPPORTED))
                     .orElseGet(() -> "haproxy -c: " + alerts(output, candidate, lines));
@@ -207,7 +207,7 @@ public final class ConfigFile {
         var text = new StringBuilder();
         try {
             for (Path file : new ConfigFile(haproxy).configFiles()) {
-                if (!file.equals(haproxy.config()) && Files.exists(file)) {
+                if (!file.equals(haproxy.installation().config()) && Files.exists(file)) {
                     text.append(Files.readString(file, StandardCharsets.ISO_8859_1)).append('\n');
                 }
             }
@@ -224,7 +224,8 @@ public final class ConfigFile {
      * refer to each other.
      */
     private List<String> command(Path candidate) throws IOException {
-        List<String> command = new ArrayList<>(List.of(haproxy.binary(), "-W", "-c"));
+        List<String> command =
+                new ArrayList<>(List.of(haproxy.installation().binary(), "-W", "-c"));
         for (Path file : configFiles()) {
             command.addAll(List.of("-f", (file.equals(path) ? candidate : file).toString()));
         }
@@ -233,7 +234,7 @@ public final class ConfigFile {
 
     private List<Path> configFiles() throws IOException {
         List<Path> files = new ArrayList<>();
-        for (Path file : haproxy.files()) {
+        for (Path file : haproxy.installation().files()) {
             files.addAll(Files.isDirectory(file) ? configFiles(file) : List.of(file));
         }
         return files;
@@ -271,7 +272,9 @@ public final class ConfigFile {
      * HAPROXY_}. The configuration may use variables that are set only in HAProxy's systemd unit.
      */
     private void addVariables(Map<String, String> environment) {
-        try (var session = WorkerApi.of(haproxy.socket(), haproxy.masterSocket()).connect()) {
+        try (var session =
+                WorkerApi.of(haproxy.installation().socket(), haproxy.installation().masterSocket())
+                        .connect()) {
             session.send("show env")
                     .lines()
                     .filter(line -> line.matches("(?!HAPROXY_)\\w+=.*"))

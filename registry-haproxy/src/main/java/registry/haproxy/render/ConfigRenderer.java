@@ -72,7 +72,7 @@ public final class ConfigRenderer {
     public ConfigRenderer(ControllerConfig config) {
         this(
                 config,
-                HaproxyVersion.ofBinary(config.haproxy().binary())
+                HaproxyVersion.ofBinary(config.haproxy().installation().binary())
                         .orElse(HaproxyVersion.MIN_SUPPORTED));
     }
 
@@ -81,7 +81,8 @@ public final class ConfigRenderer {
         this.haproxyVersion = haproxyVersion;
         config.services().forEach(service -> services.put(service.key(), service));
         this.template =
-                Objects.requireNonNullElse(config.haproxy().template(), DEFAULT_TEMPLATE)
+                Objects.requireNonNullElse(
+                                config.haproxy().generated().template(), DEFAULT_TEMPLATE)
                         .withServices(services.keySet());
         this.otherFiles = ConfigFile.readOtherFiles(config.haproxy());
         this.global = new GlobalSection(config.haproxy(), template, otherFiles);
@@ -98,8 +99,8 @@ public final class ConfigRenderer {
             if (isGenerated
                     && section.isHttp()
                     && section.directiveCount() == 2
-                    && service.serverOptions().isEmpty()
-                    && !service.balance().startsWith("hash")) {
+                    && service.servers().options().isEmpty()
+                    && !service.balancing().algorithm().startsWith("hash")) {
                 generated.add(key);
             }
         });
@@ -111,7 +112,7 @@ public final class ConfigRenderer {
     private String userLines(String word, @Nullable String key) {
         var out = new ConfigLines();
         switch (word) {
-            case "defaults" -> out.addAll(config.haproxy().defaults());
+            case "defaults" -> out.addAll(config.haproxy().generated().defaults());
             // This section only serves to find out which defaults the frontends inherit.
             case "frontends" -> out.section("listen " + FRONTENDS);
             case "backend" -> {
@@ -180,7 +181,7 @@ public final class ConfigRenderer {
                         text,
                         backends,
                         RouteMaps.of(config),
-                        config.haproxy().stateFile().toString(),
+                        config.haproxy().installation().stateFile().toString(),
                         global.isSet("zero-warning"));
         return cached;
     }
@@ -202,7 +203,7 @@ public final class ConfigRenderer {
 
     private String options(ServiceConfig service) {
         BackendSection section = section(service);
-        String userOptions = section.defaultServerOptions() + " " + service.serverOptions();
+        String userOptions = section.defaultServerOptions() + " " + service.servers().options();
         // By default, consistent hashing uses the server ID as the key, and that ID differs between
         // HAProxy instances. On HAProxy 3.0 and later, use the address and port instead, so that
         // all HAProxy instances choose the same server.
@@ -210,7 +211,7 @@ public final class ConfigRenderer {
         // Mark a server as down at its first connection error, so that failover to a backup server
         // does not wait for the check to fail.
         boolean observes =
-                (service.standby() != null || hasReserve(service))
+                (service.failover().standby() != null || hasReserve(service))
                         && service.check().type() != CheckType.NONE;
         return (userOptions.contains("agent-check") ? " weight " + AGENT_WEIGHT : "")
                 + (hasKey ? " hash-key addr-port" : "")
@@ -224,7 +225,7 @@ public final class ConfigRenderer {
      * session persistence has none, because HAProxy sends sticky clients even to a backup server.
      */
     private boolean hasReserve(ServiceConfig service) {
-        return !service.split().isEmpty()
+        return !service.balancing().split().isEmpty()
                 && !section(service).has("cookie")
                 && !section(service).has("stick");
     }
@@ -267,15 +268,15 @@ public final class ConfigRenderer {
 
     private void defaults(ConfigLines out) {
         HaproxyConfig haproxy = config.haproxy();
-        out.add("timeout connect " + ConfigLines.millis(haproxy.timeout().connect()));
-        out.add("timeout client " + ConfigLines.millis(haproxy.timeout().client()));
-        out.add("timeout server " + ConfigLines.millis(haproxy.timeout().server()));
+        out.add("timeout connect " + ConfigLines.millis(haproxy.generated().timeout().connect()));
+        out.add("timeout client " + ConfigLines.millis(haproxy.generated().timeout().client()));
+        out.add("timeout server " + ConfigLines.millis(haproxy.generated().timeout().server()));
         out.add("timeout http-request 10s");
         out.add("timeout queue 5s");
         out.add("timeout http-keep-alive 10s");
         out.add("option redispatch 1");
         out.add("retries 3");
-        out.addAll(haproxy.defaults());
+        out.addAll(haproxy.generated().defaults());
     }
 
     /**
@@ -287,7 +288,7 @@ public final class ConfigRenderer {
     private void standbyFrontends(ConfigLines out, boolean isolated) {
         List<String> standbys =
                 services.values().stream()
-                        .map(ServiceConfig::standby)
+                        .map(service -> service.failover().standby())
                         .filter(Objects::nonNull)
                         .distinct()
                         .toList();
@@ -307,7 +308,7 @@ public final class ConfigRenderer {
     private static void backendHeader(ConfigLines out, ServiceConfig service) {
         out.section("backend " + service.key());
         out.add(ConfigLines.mode(service.mode()));
-        out.add("balance " + service.balance());
+        out.add("balance " + service.balancing().algorithm());
     }
 
     private void backend(ConfigLines out, ServiceConfig service) {
@@ -344,12 +345,12 @@ public final class ConfigRenderer {
                                     RESERVE_ID,
                                     options(service)));
         }
-        if (service.standby() != null) {
+        if (service.failover().standby() != null) {
             out.add(
                     "server %s %s backup id %d"
                             .formatted(
-                                    service.backup(),
-                                    global.internalAddress(service.standby()),
+                                    service.failover().backup(),
+                                    global.internalAddress(service.failover().standby()),
                                     BACKUP_ID));
         }
     }

@@ -108,16 +108,16 @@ final class Frontends {
             }
         }
         for (ServiceConfig each : config.services()) {
-            if (!each.bind().isEmpty()) {
+            if (!each.listener().bind().isEmpty()) {
                 String key = each.key();
                 dedicated.put(
                         key,
                         frontend(
                                 key + ":in",
                                 each.mode(),
-                                each.bind(),
-                                each.tls(),
-                                each.frontend(),
+                                each.listener().bind(),
+                                each.listener().tls(),
+                                each.listener().lines(),
                                 List.of(key)));
             }
         }
@@ -263,6 +263,7 @@ final class Frontends {
             return rules;
         }
         config.haproxy()
+                .generated()
                 .trustedProxies()
                 .forEach(network -> rules.add("acl " + TRUSTED + " src " + network));
         if (frontend.forwards()) {

@@ -25,7 +25,7 @@ final class GlobalSection {
                 Stream.of(
                                 new ConfigTemplate(otherFiles).global(),
                                 template.global(),
-                                haproxy.global())
+                                haproxy.generated().global())
                         .flatMap(List::stream)
                         .map(raw -> raw.replaceFirst("#.*", "").strip().replaceAll("\\s+", " "))
                         .toList();
@@ -44,14 +44,14 @@ final class GlobalSection {
 
     /** Writes the lines that replace {@code @global}. */
     void render(ConfigLines out) {
-        if (haproxy.maxConnections() != null) {
-            addUnlessSet(out, "maxconn", "maxconn " + haproxy.maxConnections());
+        if (haproxy.generated().maxConnections() != null) {
+            addUnlessSet(out, "maxconn", "maxconn " + haproxy.generated().maxConnections());
             // When HAProxy estimates how many file descriptors it needs, it counts one for each
             // unused server slot. If the estimate exceeds the process's limit, "no strict-limits"
             // makes HAProxy log a warning instead of exiting.
             addUnlessSet(out, "(no )?strict-limits", "no strict-limits");
         }
-        AdminSocket.missing(haproxy.socket(), directives)
+        AdminSocket.missing(haproxy.installation().socket(), directives)
                 .map(socket ->
                         "stats socket " + socket + " mode 600 level admin expose-fd listeners")
                 .ifPresent(out::add);
@@ -65,7 +65,7 @@ final class GlobalSection {
         }
         out.addVerbatim(
                 "    set-var proc.cfgver int(" + Structure.placeholder(Structure.VERSION) + ")\n");
-        out.addAll(haproxy.global());
+        out.addAll(haproxy.generated().global());
     }
 
     private void addUnlessSet(ConfigLines out, String words, String line) {
@@ -106,12 +106,13 @@ final class GlobalSection {
     private String socketDirectory() {
         return last("chroot")
                 .map(line -> line.substring("chroot".length()).strip())
-                .orElse(String.valueOf(haproxy.socket().getParent()));
+                .orElse(String.valueOf(haproxy.installation().socket().getParent()));
     }
 
     // Abstract sockets are not used, because they make HAProxy 2.6 exit when a reload fails.
     private String socketFile(String name) {
-        byte[] identity = (haproxy.config() + " " + name).getBytes(StandardCharsets.UTF_8);
+        byte[] identity =
+                (haproxy.installation().config() + " " + name).getBytes(StandardCharsets.UTF_8);
         return "/registry-" + Sha256.hex(identity, 4) + ".sock";
     }
 }

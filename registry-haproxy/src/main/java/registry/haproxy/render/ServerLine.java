@@ -28,11 +28,11 @@ final class ServerLine {
     /** Returns the TLS options and the {@code server_options}, each preceded by a space. */
     static String options(ServiceConfig service) {
         return tls(service)
-                + (service.serverOptions().isEmpty() ? "" : " " + service.serverOptions());
+                + (service.servers().options().isEmpty() ? "" : " " + service.servers().options());
     }
 
     private static String tls(ServiceConfig service) {
-        ServerTls tls = service.serverTls();
+        ServerTls tls = service.servers().tls();
         if (tls == null) {
             return "";
         }

@@ -42,11 +42,11 @@ public record SlotLayout(Map<String, Map<Integer, DesiredServer>> backends) {
      */
     public static int count(
             ServiceConfig service, int instances, int planned, int running, boolean isFull) {
-        int count = Math.max(Math.max(planned, running), service.slots());
+        int count = Math.max(Math.max(planned, running), service.servers().slots());
         if (count == 0 || (isFull && count == running)) {
             count = Math.max(count == 0 ? MIN_SLOTS : 2 * count, 2 * instances);
         } else if (running == 0 && instances > count) {
-            count = service.slots() > 0 ? instances : 2 * instances;
+            count = service.servers().slots() > 0 ? instances : 2 * instances;
         }
         return Math.min(count, Structure.MAX_SLOTS);
     }

@@ -61,7 +61,7 @@ public final class HaproxyProcess implements AutoCloseable {
         this.master = new MasterCli(new UnixRuntimeApi(masterSocket, MASTER_TIMEOUT)::sendOnce);
         this.output = output;
         Files.createDirectories(masterSocket.getParent());
-        Files.createDirectories(haproxy.socket().getParent());
+        Files.createDirectories(haproxy.installation().socket().getParent());
     }
 
     /** Returns whether HAProxy has been started or adopted at least once. */
@@ -99,8 +99,12 @@ public final class HaproxyProcess implements AutoCloseable {
     private void start() throws IOException {
         String master = masterSocket + ",level,admin,mode,600";
         // With -db, HAProxy stays in the foreground even if the configuration contains "daemon".
-        var command = new ArrayList<>(List.of(haproxy.binary(), "-W", "-db", "-S", master));
-        haproxy.files().forEach(file -> command.addAll(List.of("-f", file.toString())));
+        var command =
+                new ArrayList<>(
+                        List.of(haproxy.installation().binary(), "-W", "-db", "-S", master));
+        haproxy.installation()
+                .files()
+                .forEach(file -> command.addAll(List.of("-f", file.toString())));
         Process process =
                 HostEnvironment.restore(new ProcessBuilder(command))
                         .redirectInput(Redirect.from(Path.of("/dev/null").toFile()))

@@ -120,15 +120,16 @@ public final class StatusBoard {
         for (View view : pass.services()) {
             ServiceConfig service = view.service();
             ServiceConfig last = service;
-            while (last.standby() != null && !hasServerUp(pass.slots(last.standby()))) {
-                last = Objects.requireNonNull(byKey.get(last.standby()));
+            while (last.failover().standby() != null
+                    && !hasServerUp(pass.slots(last.failover().standby()))) {
+                last = Objects.requireNonNull(byKey.get(last.failover().standby()));
             }
             backends.add(
                     of(
                             view,
                             pass.slots(service.key()),
                             routes(config, service),
-                            last.backup(),
+                            last.failover().backup(),
                             errorRates));
         }
         HaproxyReport previous = latest;
@@ -173,8 +174,13 @@ public final class StatusBoard {
     /** Returns the routes to a service through the generated frontends. */
     static List<Route> routes(ControllerConfig config, ServiceConfig service) {
         List<Route> routes = new ArrayList<>();
-        if (!service.bind().isEmpty()) {
-            routes.add(new Route(service.key() + ":in", service.bind(), List.of(), List.of()));
+        if (!service.listener().bind().isEmpty()) {
+            routes.add(
+                    new Route(
+                            service.key() + ":in",
+                            service.listener().bind(),
+                            List.of(),
+                            List.of()));
         }
         for (FrontendConfig frontend : config.frontends()) {
             for (ControllerConfig.Route route : service.routes()) {
@@ -249,7 +255,7 @@ public final class StatusBoard {
         return new Backend(
                 service.key(),
                 service.service(),
-                service.datacenter(),
+                service.selector().datacenter(),
                 view.instances().size(),
                 up,
                 count(servers, DOWN),

@@ -142,7 +142,7 @@ public final class StatusMonitor implements AutoCloseable {
     }
 
     private static boolean lacksWriter(View view, PassResult pass) {
-        return view.service().singleWriter()
+        return view.service().balancing().singleWriter()
                 && view.isKnown()
                 && (view.instances().isEmpty()
                         || pass.slots(view.service().key()).stream()

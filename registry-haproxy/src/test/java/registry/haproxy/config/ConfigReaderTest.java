@@ -21,24 +21,26 @@ class ConfigReaderTest {
         ControllerConfig config =
                 ConfigReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
         assertThat(config.services()).hasSize(1);
-        assertThat(config.haproxy().global()).contains("user haproxy");
+        assertThat(config.haproxy().generated().global()).contains("user haproxy");
     }
 
     @Test
     void appliesDocumentedDefaults() {
         ControllerConfig config = ConfigReader.parse(YAML, "services:\n  web:\n    bind: :80\n");
-        assertThat(config.agents()).containsExactly(URI.create("http://127.0.0.1:8500"));
-        assertThat(config.waitTime()).isEqualTo(Duration.ofSeconds(30));
-        assertThat(config.haproxy().config()).isEqualTo(Path.of("/etc/haproxy/haproxy.cfg"));
-        assertThat(config.haproxy().masterSocket()).isNull();
+        assertThat(config.agents().addresses())
+                .containsExactly(URI.create("http://127.0.0.1:8500"));
+        assertThat(config.agents().waitTime()).isEqualTo(Duration.ofSeconds(30));
+        assertThat(config.haproxy().installation().config())
+                .isEqualTo(Path.of("/etc/haproxy/haproxy.cfg"));
+        assertThat(config.haproxy().installation().masterSocket()).isNull();
         ServiceConfig web = config.services().getFirst();
         assertThat(web.service()).isEqualTo("web");
         assertThat(web.mode()).isEqualTo(Mode.HTTP);
         assertThat(web.check().type()).isEqualTo(CheckType.TCP);
-        assertThat(web.check().expect()).isEqualTo("200-499");
-        assertThat(web.onEmpty()).isEqualTo(Duration.ofDays(36_500));
-        assertThat(web.drain()).isEqualTo(Duration.ofSeconds(30));
-        assertThat(web.weights()).isEqualTo("registration");
+        assertThat(web.check().http().expect()).isEqualTo("200-499");
+        assertThat(web.retention().onEmpty()).isEqualTo(Duration.ofDays(36_500));
+        assertThat(web.retention().drain()).isEqualTo(Duration.ofSeconds(30));
+        assertThat(web.balancing().weights()).isEqualTo(ControllerConfig.WeightSource.REGISTRATION);
     }
 
     @Test
@@ -50,13 +52,13 @@ class ConfigReaderTest {
                    "slots": 4, "on_empty": {"after": "5s"}, "check": {"rise": 3}, "health": "warning"}}}
                 """;
         ControllerConfig config = ConfigReader.parse(Path.of("/etc/in.json"), json);
-        assertThat(config.agents())
+        assertThat(config.agents().addresses())
                 .containsExactly(URI.create("http://a:1"), URI.create("http://b:2"));
         ServiceConfig db = config.services().getFirst();
         assertThat(db.check().type()).isEqualTo(CheckType.TCP);
-        assertThat(db.onEmpty()).isEqualTo(Duration.ofSeconds(5));
-        assertThat(db.bind()).containsExactly(":5432", "[::1]:5432");
-        assertThat(db.health()).isEqualTo("warning");
+        assertThat(db.retention().onEmpty()).isEqualTo(Duration.ofSeconds(5));
+        assertThat(db.listener().bind()).containsExactly(":5432", "[::1]:5432");
+        assertThat(db.selector().health()).isEqualTo(ControllerConfig.MinHealth.WARNING);
     }
 
     @Test
@@ -220,5 +222,12 @@ class ConfigReaderTest {
                 .doesNotContain("=null,", "=[]", "={}", "=,");
         assertThat(config.services().getFirst().routes().getFirst().keys())
                 .containsExactly("a.example.org/p/");
+        // The settings of a service are also stored, as part of the running structure.
+        for (ServiceConfig service : config.services()) {
+            assertThat(
+                            ConfigReader.MAPPER.convertValue(
+                                    ConfigReader.MAPPER.valueToTree(service), ServiceConfig.class))
+                    .isEqualTo(service);
+        }
     }
 }

@@ -156,7 +156,7 @@ final class PublishRulesModelTest {
             desired.retainServices(served.services());
             for (ServiceConfig backend : served.services()) {
                 List<DesiredServer> servers =
-                        ports(backend.service(), backend.tags()).stream()
+                        ports(backend.service(), backend.selector().tags()).stream()
                                 .map(port -> new Endpoint(InetAddress.getLoopbackAddress(), port))
                                 .map(endpoint -> new DesiredServer(endpoint, 1, false, "n/i"))
                                 .toList();

@@ -249,17 +249,18 @@ class PublishedServicesTest {
         ServiceConfig shop = services.get(1);
         assertThat(shop.key()).isEqualTo("web:public:shop");
         assertThat(shop.routes().getFirst().keys()).containsExactly("shop.example.org/");
-        assertThat(shop.drain()).hasMinutes(5);
-        assertThat(shop.balance()).isEqualTo("roundrobin");
-        assertThat(shop.check().host()).isEqualTo("shop.example.org");
+        assertThat(shop.retention().drain()).hasMinutes(5);
+        assertThat(shop.balancing().algorithm()).isEqualTo("roundrobin");
+        assertThat(shop.check().http().host()).isEqualTo("shop.example.org");
         // The filter matches the service name case-sensitively, so that a client with permission
         // to register "SHOP" cannot receive the traffic of "shop".
-        assertThat(shop.filter()).isEqualTo("(a is empty) and Service.Service == `shop`");
-        assertThat(shop.tags()).containsExactly("public", "eu");
+        assertThat(shop.selector().filter())
+                .isEqualTo("(a is empty) and Service.Service == `shop`");
+        assertThat(shop.selector().tags()).containsExactly("public", "eu");
         assertThat(services.get(2).key())
                 .isEqualTo("web:public:shop:dc2")
-                .isEqualTo(shop.standby());
-        assertThat(services.get(2).datacenter()).isEqualTo("dc2");
+                .isEqualTo(shop.failover().standby());
+        assertThat(services.get(2).selector().datacenter()).isEqualTo("dc2");
         assertThat(services).hasSize(3);
     }
 

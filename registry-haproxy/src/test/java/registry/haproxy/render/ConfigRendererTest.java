@@ -88,7 +88,7 @@ class ConfigRendererTest {
                         "\nbackend shop-dc2\n");
         assertThat(config.services())
                 .filteredOn(service -> service.key().endsWith("-dc2"))
-                .allMatch(service -> "dc2".equals(service.datacenter()));
+                .allMatch(service -> "dc2".equals(service.selector().datacenter()));
     }
 
     /**

@@ -35,6 +35,6 @@ public final class Rendering {
 
     static String validate(ControllerConfig config, String text) throws IOException {
         return new ConfigFile(config.haproxy())
-                .validate(text, Path.of(config.haproxy().config() + ".check"));
+                .validate(text, Path.of(config.haproxy().installation().config() + ".check"));
     }
 }
