@@ -54,7 +54,7 @@ final class HealthCheckTest extends ControllerFixture {
             registry.put("web", "w1", "127.0.0.1", one.port());
             start(service("mode: http"));
             awaitServer(one.port(), Slot::hasFailedCheck);
-            assertThat(server(one.port()).checkFailureReason()).isEqualTo("unexpected status code");
+            assertThat(server(one.port()).checkFailureReason()).hasValue("unexpected status code");
         }
     }
 

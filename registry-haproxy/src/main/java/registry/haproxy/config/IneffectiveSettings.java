@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
@@ -103,7 +104,7 @@ final class IneffectiveSettings {
                 });
         JsonNode rules = root.values().path("publish");
         for (int i = 0; i < rules.size(); i++) {
-            checkBackend(new Section("publish[" + i + "]", rules.get(i)), "");
+            checkBackend(new Section("publish[" + i + "]", rules.get(i)), null);
         }
     }
 
@@ -163,11 +164,12 @@ final class IneffectiveSettings {
      * Reports the backend settings of a service or a publish rule that have no effect or that
      * conflict with {@code single_writer}.
      *
-     * @param key the key of the service, or an empty string for a {@code publish} rule
+     * @param key the key of the service, or null for a {@code publish} rule
      */
-    private void checkBackend(Section service, String key) {
-        String lines = templateSections.getOrDefault(key, "");
-        if ("servers".equals(serviceDirectives.get(key))) {
+    private void checkBackend(Section service, @Nullable String key) {
+        String lines;
+        if (key != null && "servers".equals(serviceDirectives.get(key))) {
+            lines = templateSections.getOrDefault(key, "");
             checkTemplateSection(service, BackendSection.of(lines));
         } else {
             String balance = "balance " + service.values().path("balance").asText("roundrobin");

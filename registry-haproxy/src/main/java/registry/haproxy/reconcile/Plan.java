@@ -156,7 +156,8 @@ public final class Plan {
         boolean hidesWriter =
                 seen.worker() != null
                         && (WriterHandover.isPending(plan)
-                                || (service.balancing().singleWriter() && !plan.unplaced().isEmpty()));
+                                || (service.balancing().singleWriter()
+                                        && !plan.unplaced().isEmpty()));
         placements.put(
                 key, hidesWriter ? Map.of() : SlotLayout.fill(plan.placed(), plan.unplaced()));
 

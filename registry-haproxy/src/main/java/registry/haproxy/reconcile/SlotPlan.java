@@ -141,11 +141,9 @@ public record SlotPlan(
             DesiredServer instance = desiredByEndpoint.get(slot.endpoint());
             if (instance != null && slot.equals(existingSlots.get(slot.endpoint()))) {
                 plan.placed.put(slot.id(), instance);
-                SlotChange change = SlotChange.serve(service.key(), slot, instance, waitsForCheck);
                 boolean isRemoval = slot.isInService() && !instance.takesRequests();
-                if (!change.commands().isEmpty()) {
-                    (isRemoval ? plan.removals : plan.additions).add(change);
-                }
+                SlotChange.serve(service.key(), slot, instance, waitsForCheck)
+                        .ifPresent((isRemoval ? plan.removals : plan.additions)::add);
                 if (skipsCheck && slot.isAwaitingCheck() && !instance.draining()) {
                     plan.additions.add(SlotChange.markUp(service.key(), slot));
                 }
@@ -183,7 +181,8 @@ public record SlotPlan(
                 plan.unplaced.add(instance);
             } else {
                 plan.placed.put(slot.id(), instance);
-                plan.additions.add(SlotChange.serve(service.key(), slot, instance, waitsForCheck));
+                SlotChange.serve(service.key(), slot, instance, waitsForCheck)
+                        .ifPresent(plan.additions::add);
             }
         }
         free.stream()

@@ -3,6 +3,7 @@ package registry.haproxy.runtime;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import registry.haproxy.catalog.DesiredServer;
@@ -92,19 +93,16 @@ public record Slot(
         return agent & (AGENT_CONFIGURED | AGENT_ENABLED);
     }
 
-    /**
-     * Returns why the last health check failed, or an empty string if it passed or the status has
-     * no description.
-     */
-    public String checkFailureReason() {
+    /** Returns why the last health check failed, or empty if it passed or has no description. */
+    public Optional<String> checkFailureReason() {
         return switch (checkStatus) {
-            case 7, 12 -> "timed out";
-            case 8 -> "connection failed";
-            case 10 -> "TLS handshake timed out";
-            case 11 -> "TLS handshake failed";
-            case 13 -> "invalid response";
-            case 17 -> "unexpected status code";
-            default -> "";
+            case 7, 12 -> Optional.of("timed out");
+            case 8 -> Optional.of("connection failed");
+            case 10 -> Optional.of("TLS handshake timed out");
+            case 11 -> Optional.of("TLS handshake failed");
+            case 13 -> Optional.of("invalid response");
+            case 17 -> Optional.of("unexpected status code");
+            default -> Optional.empty();
         };
     }
 

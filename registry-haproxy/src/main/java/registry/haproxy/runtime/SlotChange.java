@@ -3,6 +3,7 @@ package registry.haproxy.runtime;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
@@ -46,8 +47,8 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns a change that sets a slot to the address, weight and state of an instance. The change
-     * has no commands if the slot already matches.
+     * Returns a change that sets a slot to the address, weight and state of an instance, or empty
+     * if the slot already matches.
      *
      * <p>If the server has an HAProxy {@code agent-check}, that check controls the server's weight.
      * It also controls the server's state, except while the instance is draining.
@@ -55,7 +56,7 @@ public record SlotChange(String description, List<Command> commands) {
      * @param waitsForCheck whether a server that enters service stays down until its health check
      *     passes
      */
-    public static SlotChange serve(
+    public static Optional<SlotChange> serve(
             String backend, Slot slot, DesiredServer desired, boolean waitsForCheck) {
         String server = server(backend, slot);
         List<Command> commands = new ArrayList<>();
@@ -78,14 +79,14 @@ public record SlotChange(String description, List<Command> commands) {
             commands.addAll(state(backend, slot, desired.draining() ? "drain" : "ready"));
         }
         if (commands.isEmpty()) {
-            // Every pass gets here for nearly every server, so do not format a description.
-            return new SlotChange("", commands);
+            return Optional.empty();
         }
         String action = slot.isInService() ? "updated server" : "enabled server";
         String details =
                 " instance=%s weight=%d draining=%b"
                         .formatted(desired.name(), desired.weight(), desired.draining());
-        return new SlotChange(describe(action, server, desired.endpoint()) + details, commands);
+        return Optional.of(
+                new SlotChange(describe(action, server, desired.endpoint()) + details, commands));
     }
 
     /** Returns a change that takes a server out of load balancing until its check passes. */

@@ -12,9 +12,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.HaproxyReport;
+import registry.api.KvPair;
+import registry.api.Session;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
@@ -72,15 +75,15 @@ public final class ReportPublisher implements AutoCloseable {
     private final Clock clock;
     private final Loop loop;
 
-    /** The session ID, or empty if there is no session. */
-    private String session = "";
+    /** The session ID, or null if there is no session. */
+    private @Nullable String session;
 
     /**
-     * The node name that is used in the report and in the report's KV key, or empty if not yet
+     * The node name that is used in the report and in the report's KV key, or null if not yet
      * known. The name comes from the first session that this publisher creates, so it is normally
      * the name of the local node.
      */
-    private String node = "";
+    private @Nullable String node;
 
     private long renewedAt;
     private JsonNode published = Json.mapper().createObjectNode();
@@ -145,14 +148,12 @@ public final class ReportPublisher implements AutoCloseable {
     }
 
     private void publish(RegistryClient agent, long now) throws IOException, InterruptedException {
-        if (session.isEmpty()) {
+        if (session == null || node == null) {
             session =
-                    Json.tree(put(agent, "/v1/session/create", SESSION_REQUEST))
-                            .path("ID")
-                            .asText();
-            if (node.isEmpty()) {
-                byte[] info = agent.get("/v1/session/info/" + session, REQUEST_TIMEOUT).body();
-                node = Json.tree(info).path(0).path("Node").asText();
+                    Json.read(put(agent, "/v1/session/create", SESSION_REQUEST), Session.class)
+                            .id();
+            if (node == null) {
+                node = first(agent, "/v1/session/info/" + session, Session[].class).node();
             }
             renewedAt = now;
             published = Json.mapper().createObjectNode();
@@ -175,9 +176,10 @@ public final class ReportPublisher implements AutoCloseable {
         if (!acquired.strip().equals("true")) {
             // The key is still locked by another session, typically that of a controller that was
             // killed. Destroy that session.
-            JsonNode holder =
-                    Json.tree(agent.get(key(), REQUEST_TIMEOUT).body()).path(0).path("Session");
-            put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
+            String holder = first(agent, key(), KvPair[].class).session();
+            if (holder != null) {
+                put(agent, "/v1/session/destroy/" + holder, new byte[0]);
+            }
             throw new IOException(
                     "another session had locked the report's KV key; that session was destroyed, "
                             + "and the write will be retried");
@@ -234,11 +236,23 @@ public final class ReportPublisher implements AutoCloseable {
         return UrlQuery.path("/v1/kv/" + HaproxyReport.KV_PREFIX, node + dataDir.toAbsolutePath());
     }
 
+    /** Returns the first element of the list at a path. */
+    private static <T> T first(RegistryClient agent, String path, Class<T[]> type)
+            throws IOException, InterruptedException {
+        RegistryClient.Response response = agent.get(path, REQUEST_TIMEOUT);
+        if (!response.isOk()) {
+            throw new IOException("status " + response.status() + " from " + path);
+        }
+        return Arrays.stream(Json.read(response.body(), type))
+                .findFirst()
+                .orElseThrow(() -> new IOException("empty response from " + path));
+    }
+
     private byte[] put(RegistryClient agent, String path, byte[] body)
             throws IOException, InterruptedException {
         RegistryClient.Response response = agent.put(path, body, REQUEST_TIMEOUT);
         if (!response.isOk()) {
-            session = response.status() == 404 ? "" : session;
+            session = response.status() == 404 ? null : session;
             String error = "status " + response.status() + ": " + response.text().strip();
             throw response.status() == 403 ? new DeniedException(error) : new IOException(error);
         }
@@ -267,7 +281,7 @@ public final class ReportPublisher implements AutoCloseable {
      * {@link #close}.
      */
     public void withdraw(Ending ending) {
-        if (!session.isEmpty()) {
+        if (session != null && node != null) {
             try {
                 RegistryClient agent = agents.get().getFirst();
                 if (ending != Ending.FAILED) {

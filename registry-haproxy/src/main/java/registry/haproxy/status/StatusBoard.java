@@ -236,7 +236,7 @@ public final class StatusBoard {
                                 server.name(),
                                 address,
                                 DOWN,
-                                slot.checkFailureReason(),
+                                slot.checkFailureReason().orElse(""),
                                 slot.isUnreachable()));
             } else if (state == UP && errorRates.isFailing(service.key(), slot.name())) {
                 failingServers.add(server.name());

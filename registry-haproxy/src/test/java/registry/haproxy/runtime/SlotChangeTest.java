@@ -48,7 +48,8 @@ class SlotChangeTest {
         var haproxy =
                 new RecordingRuntimeApi().reply("set server web/srv1 addr 10.0.0.2 port 80", reply);
         SlotChange change =
-                SlotChange.serve("web", slot, new DesiredServer(endpoint, 1, false, "n/x"), false);
+                SlotChange.serve("web", slot, new DesiredServer(endpoint, 1, false, "n/x"), false)
+                        .orElseThrow();
         assertThat(change.apply(haproxy.connect()) == null).isEqualTo(accepted);
     }
 }
