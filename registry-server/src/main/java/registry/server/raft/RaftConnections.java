@@ -300,8 +300,8 @@ final class RaftConnections implements AutoCloseable {
      * Sends a request without blocking. The callback runs on its own executor if it has one, and
      * otherwise on a worker thread.
      *
-     * @throws RemotingException if there is no connection to the peer, or the filter rejects the
-     *     request
+     * @throws RemotingException if there is no connection to the peer, the filter rejects the
+     *     request, or the request contains a compacted entry
      */
     void call(String raftId, Message request, InvokeCallback callback, long timeoutMillis)
             throws RemotingException {
@@ -311,6 +311,10 @@ final class RaftConnections implements AutoCloseable {
         }
         if (!filter.test(request)) {
             throw new RemotingException("this server does not take part in elections now");
+        }
+        if (request instanceof AppendEntriesRequest append && RaftLog.hasPlaceholder(append)) {
+            // JRaft retries, notices the compaction, and sends a snapshot instead.
+            throw new RemotingException("the entries were compacted while they were being read");
         }
         byte type = RaftMessages.typeNumber(request);
         var _ =

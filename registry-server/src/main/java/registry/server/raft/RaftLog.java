@@ -10,6 +10,7 @@ import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.codec.v2.V2Decoder;
 import com.alipay.sofa.jraft.entity.codec.v2.V2Encoder;
 import com.alipay.sofa.jraft.option.LogStorageOptions;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.storage.LogStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,6 +52,9 @@ final class RaftLog implements LogStorage {
     private volatile long lastIndex;
     private volatile long lastTerm;
     private volatile long keepFrom;
+
+    /** The new first index of the latest compaction. It is set before the entries are deleted. */
+    private volatile long compactedBefore;
 
     /**
      * Opens the log and verifies all of its entries.
@@ -112,6 +116,7 @@ final class RaftLog implements LogStorage {
         lastIndex = 0;
         firstIndex = 1;
         keepFrom = 0;
+        compactedBefore = 0;
         configurations.clear();
     }
 
@@ -211,8 +216,31 @@ final class RaftLog implements LogStorage {
         return lastIndex;
     }
 
+    /**
+     * Returns the entry, a placeholder if compaction has deleted it, or null if it does not exist.
+     *
+     * <p>JRaft checks that an index is in the log and then reads the entry without a lock, so a
+     * compaction can delete the entry in between. JRaft would take a null result for a corrupt log,
+     * and the leader would stop. The placeholder has term 0, which JRaft also uses for a missing
+     * entry. It must never be sent to a peer; see {@link #hasPlaceholder}.
+     */
     @Override
     public @Nullable LogEntry getEntry(long index) {
+        LogEntry entry = read(index);
+        if (entry == null && index < compactedBefore) {
+            entry = new LogEntry(EntryType.ENTRY_TYPE_UNKNOWN);
+            entry.setId(new LogId(index, 0));
+        }
+        return entry;
+    }
+
+    /** Returns whether the request contains a placeholder from {@link #getEntry}. */
+    static boolean hasPlaceholder(AppendEntriesRequest request) {
+        return request.getEntriesList().stream()
+                .anyMatch(entry -> entry.getType() == EntryType.ENTRY_TYPE_UNKNOWN);
+    }
+
+    private @Nullable LogEntry read(long index) {
         if (index < firstIndex || index > lastIndex) {
             return null;
         }
@@ -259,6 +287,7 @@ final class RaftLog implements LogStorage {
         boolean contiguous = firstKept <= lastIndex + 1;
         long kept = contiguous && keepFrom > 0 ? Math.min(firstKept, keepFrom) : firstKept;
         if (kept > firstIndex) {
+            compactedBefore = kept;
             rewrite(kept, batch -> batch.deleteRange(log, key(0), key(kept)));
             firstIndex = kept;
             lastIndex = Math.max(lastIndex, kept - 1);

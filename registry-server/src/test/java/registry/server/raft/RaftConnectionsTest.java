@@ -8,6 +8,8 @@ import static registry.testsupport.Waits.WAKEUP_SECONDS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
+import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.error.RemotingException;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
@@ -37,6 +39,7 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
+import registry.server.storage.TornStore;
 
 /**
  * Tests how {@link RaftConnections} handles missing connections, failed requests and peers that
@@ -103,6 +106,42 @@ class RaftConnectionsTest {
         assertThat(connections.isConnected("elsewhere")).isFalse();
         assertThatThrownBy(() -> call("elsewhere")).isInstanceOf(RemotingException.class);
         assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(30));
+    }
+
+    /**
+     * JRaft can read an entry that a concurrent compaction has deleted. A null result would stop
+     * the leader, and the placeholder would damage the peer's log.
+     */
+    @Test
+    void compactedEntryIsReadAsPlaceholderThatIsNeverSent(@TempDir Path dir) throws Exception {
+        try (TornStore store = TornStore.open(dir)) {
+            var log = new RaftLog(store);
+            for (int index = 1; index <= 2; index++) {
+                var entry = new LogEntry(EntryType.ENTRY_TYPE_DATA);
+                entry.setId(new LogId(index, 7));
+                log.appendEntry(entry);
+            }
+            log.truncatePrefix(2);
+
+            assertThat(log.getEntry(1).getId().getTerm()).isZero();
+            assertThatThrownBy(() -> append(log.getEntry(1), log.getEntry(2)))
+                    .isInstanceOf(RemotingException.class);
+            append(log.getEntry(2));
+            assertThat(log.getEntry(3)).isNull();
+        }
+    }
+
+    private void append(LogEntry... entries) throws RemotingException {
+        var request = AppendEntriesRequest.newBuilder();
+        request.setGroupId("registry").setServerId("me:1").setPeerId("peer:1").setTerm(7);
+        request.setPrevLogIndex(0).setPrevLogTerm(0).setCommittedIndex(0);
+        for (LogEntry entry : entries) {
+            request.addEntries(
+                    EntryMeta.newBuilder()
+                            .setTerm(entry.getId().getTerm())
+                            .setType(entry.getType()));
+        }
+        connections.call("peer", request.build(), (_, _) -> {}, 60_000);
     }
 
     @Test
