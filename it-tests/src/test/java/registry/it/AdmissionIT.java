@@ -3,12 +3,12 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -34,7 +34,6 @@ import registry.common.util.ByteArrays;
 @Execution(ExecutionMode.CONCURRENT)
 final class AdmissionIT {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final byte RAFT_PROTOCOL = 1;
     private static final byte RPC_PROTOCOL = 2;
     private static final byte FEATURE_LEVEL = 1;
@@ -121,7 +120,8 @@ final class AdmissionIT {
                                 .without("bootstrap_expect")
                                 .with("retry_join", List.of("127.0.0.1:" + ports[2]))
                                 .start()) {
-            await().until(() -> client.client().put("/v1/kv/key", new byte[1], TIMEOUT).isOk());
+            await().until(() ->
+                    client.client().put("/v1/kv/key", new byte[1], WAIT_TIMEOUT).isOk());
 
             int port = ports[3];
             String plain = access(server, () -> new Socket("127.0.0.1", port));
@@ -176,7 +176,7 @@ final class AdmissionIT {
 
     private static String access(AgentProcess server, Callable<Socket> connect) throws Exception {
         String cluster =
-                Json.tree(server.client().get("/v1/agent/self", TIMEOUT).body())
+                Json.tree(server.get("/v1/agent/self").body())
                         .at("/Stats/raft/cluster_id")
                         .asText();
         if (isAdmitted(connect, RAFT_PROTOCOL, cluster)) {
@@ -189,7 +189,7 @@ final class AdmissionIT {
     private static boolean isAdmitted(Callable<Socket> connect, byte protocol, String cluster)
             throws Exception {
         try (Socket socket = connect.call()) {
-            socket.setSoTimeout((int) TIMEOUT.toMillis());
+            socket.setSoTimeout((int) WAIT_TIMEOUT.toMillis());
             socket.getOutputStream()
                     .write(
                             ByteArrays.of(

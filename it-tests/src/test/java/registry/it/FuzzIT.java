@@ -13,7 +13,6 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -38,7 +37,6 @@ final class FuzzIT {
     private static final int THREADS = 6;
     private static final int RESPONSE_TIMEOUT_MILLIS = 60_000;
     private static final int SLOW_SENDERS = 40;
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long MIB = 1024 * 1024;
 
     /**
@@ -140,8 +138,7 @@ final class FuzzIT {
     private static void assertBaselineDataIntact(AgentProcess agent) throws Exception {
         assertThat(get(agent, "/v1/kv/keep/?keys")).as("keys").hasSize(100);
         for (int i = 0; i < 100; i += 9) {
-            assertThat(agent.client().get("/v1/kv/keep/" + i + "?raw", TIMEOUT).text())
-                    .isEqualTo("value " + i);
+            assertThat(agent.get("/v1/kv/keep/" + i + "?raw").text()).isEqualTo("value " + i);
         }
         assertThat(get(agent, "/v1/catalog/service/keep")).as("catalog").hasSize(100);
         // Read the service's own checks instead of using ?passing, which also considers node
@@ -159,8 +156,7 @@ final class FuzzIT {
     private static void deleteFuzzData(AgentProcess agent) throws Exception {
         for (JsonNode key : get(agent, "/v1/kv/?keys")) {
             if (!key.asText().startsWith("keep")) {
-                agent.client()
-                        .send("DELETE", "/v1/kv/" + escape(key.asText()), new byte[0], TIMEOUT);
+                agent.send("DELETE", "/v1/kv/" + escape(key.asText()), "");
             }
         }
         for (JsonNode node : get(agent, "/v1/catalog/nodes")) {
@@ -179,7 +175,7 @@ final class FuzzIT {
             throws Exception {
         for (String id : (Iterable<String>) () -> names(agent, list)) {
             if (!id.contains("keep")) {
-                agent.client().put(deregister + escape(id), new byte[0], TIMEOUT);
+                agent.send("PUT", deregister + escape(id), "");
             }
         }
     }
@@ -372,13 +368,13 @@ final class FuzzIT {
 
     private static JsonNode get(AgentProcess agent, String path)
             throws IOException, InterruptedException {
-        var response = agent.client().get(path, TIMEOUT);
+        var response = agent.get(path);
         return response.status() == 404 ? JSON.createArrayNode() : JSON.readTree(response.body());
     }
 
     private static void put(AgentProcess agent, String path, String body)
             throws IOException, InterruptedException {
-        var response = agent.client().put(path, body.replace('\'', '"').getBytes(UTF_8), TIMEOUT);
+        var response = agent.send("PUT", path, body.replace('\'', '"'));
         assertThat(response.status()).as("PUT %s: %s", path, response.text()).isEqualTo(200);
     }
 }

@@ -1,9 +1,9 @@
 package registry.it;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -15,7 +15,6 @@ import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +34,6 @@ import registry.common.client.RegistryClient;
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class NotificationsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String ROOT = "root";
     private static final String SLACK_URL = "https://hooks.slack.com/services/T000/B000/SECRET";
@@ -91,8 +89,7 @@ final class NotificationsIT {
             first.spawn();
             second.restart();
             first.awaitReady();
-            put(
-                    second,
+            second.put(
                     "/v1/agent/service/register",
                     "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\", \"Status\": \"passing\"}}");
             await().until(() -> second.cli("why", "web", "-token=" + ROOT).exit() == 0);
@@ -107,7 +104,7 @@ final class NotificationsIT {
                                 .replace("https://ntfy.sh", ntfyUrl)
                                 .replace("\"health\"", "\"health\"\ntoken = \"" + token + "\""));
             }
-            put(second, "/v1/agent/reload", "");
+            second.put("/v1/agent/reload", "");
             start(
                     "watch",
                     Launcher.registry().toString(),
@@ -118,9 +115,9 @@ final class NotificationsIT {
                     "curl -fsS -H Content-Type:application/json -d @- " + webhookUrl("/cli"));
             awaitMessage("Cluster is healthy");
 
-            put(second, "/v1/agent/check/fail/service:web", "");
+            second.put("/v1/agent/check/fail/service:web", "");
             awaitMessage("[DOWN] web is down (dc1)");
-            put(second, "/v1/agent/check/pass/service:web", "");
+            second.put("/v1/agent/check/pass/service:web", "");
             awaitMessage("[RESOLVED] web is down");
             runStandbyScript(second, token);
             assertThat(messagesAt("/standby")).isEmpty();
@@ -166,12 +163,6 @@ final class NotificationsIT {
         Launcher.Result result = agent.cli((command + " -token=" + ROOT).split(" "));
         assertThat(result.exit()).as(result.err()).isZero();
         return result.out().strip();
-    }
-
-    private static String put(AgentProcess agent, String path, String body) throws Exception {
-        RegistryClient.Response response = agent.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
-        return response.text();
     }
 
     private void runStandbyScript(AgentProcess agent, String token) throws IOException {
@@ -228,7 +219,7 @@ final class NotificationsIT {
 
     private List<String> ntfyMessages() throws Exception {
         try (var ntfy = new RegistryClient(URI.create(ntfyUrl), null)) {
-            String lines = ntfy.get("/SECRET-TOPIC/json?poll=1", TIMEOUT).text();
+            String lines = ntfy.get("/SECRET-TOPIC/json?poll=1", WAIT_TIMEOUT).text();
             return JSON.readerFor(JsonNode.class).<JsonNode>readValues(lines).readAll().stream()
                     .map(event -> event.path("message").asText())
                     .toList();

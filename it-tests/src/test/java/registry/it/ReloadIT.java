@@ -2,14 +2,13 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -24,9 +23,6 @@ import org.junit.jupiter.api.io.TempDir;
  * configuration.
  */
 final class ReloadIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final ObjectMapper JSON = new ObjectMapper();
-
     @TempDir private Path consulD;
     @AutoClose private AgentProcess agent;
 
@@ -85,14 +81,14 @@ final class ReloadIT {
     void keepsConfigurationAndReportsLocationWhenFileIsInvalid() throws Exception {
         writeConfig("db.json", "{'services': [{'name': 'db', 'port': 99}]}");
         writeConfig("zz.json", "{\n  'service': {\n    'name' 'bad'\n  }\n}");
-        var response = agent.client().put("/v1/agent/reload", new byte[0], TIMEOUT);
+        var response = agent.send("PUT", "/v1/agent/reload", "");
         assertThat(response.status()).isEqualTo(500);
         assertThat(response.text()).contains("zz.json").containsPattern("\\b3\\b");
         assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(1);
         assertThat(instance("cache").path("ServicePort").asInt()).isEqualTo(2);
 
         writeConfig("zz.json", "{'service': {'name': 'bad', 'prot': 1}}");
-        response = agent.client().put("/v1/agent/reload", new byte[0], TIMEOUT);
+        response = agent.send("PUT", "/v1/agent/reload", "");
         assertThat(response.status()).isEqualTo(500);
         assertThat(response.text()).contains("zz.json").contains("prot");
         assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(1);
@@ -120,7 +116,10 @@ final class ReloadIT {
         String next = "ZmVkY2JhOTg3NjU0MzIxMA==";
         for (String method : List.of("POST", "PUT")) {
             byte[] key = ("{\"Key\": \"" + next + "\"}").getBytes(StandardCharsets.UTF_8);
-            assertThat(agent.client().send(method, "/v1/operator/keyring", key, TIMEOUT).status())
+            assertThat(
+                            agent.client()
+                                    .send(method, "/v1/operator/keyring", key, WAIT_TIMEOUT)
+                                    .status())
                     .isEqualTo(200);
         }
         writeConfig("key.json", "{'encrypt': '" + next + "'}");
@@ -143,7 +142,7 @@ final class ReloadIT {
     }
 
     private String summary() throws Exception {
-        return get("/v1/health/summary").toString();
+        return agent.getJson("/v1/health/summary").toString();
     }
 
     private void writeConfig(String name, String text) throws IOException {
@@ -151,12 +150,7 @@ final class ReloadIT {
     }
 
     private void put(String path, String body) throws Exception {
-        var response =
-                agent.client()
-                        .put(
-                                path,
-                                body.replace('\'', '"').getBytes(StandardCharsets.UTF_8),
-                                TIMEOUT);
+        var response = agent.send("PUT", path, body.replace('\'', '"'));
         assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
@@ -165,7 +159,7 @@ final class ReloadIT {
      * service has no instances.
      */
     private JsonNode instance(String service) throws Exception {
-        return get("/v1/catalog/service/" + service).path(0);
+        return agent.getJson("/v1/catalog/service/" + service).path(0);
     }
 
     private long modifyIndex(String service) throws Exception {
@@ -173,7 +167,7 @@ final class ReloadIT {
     }
 
     private JsonNode check(String id) throws Exception {
-        for (JsonNode check : get("/v1/health/node/n1")) {
+        for (JsonNode check : agent.getJson("/v1/health/node/n1")) {
             if (check.path("CheckID").asText().equals(id)) {
                 return check;
             }
@@ -183,9 +177,5 @@ final class ReloadIT {
 
     private long checkIndex(String id) throws Exception {
         return check(id).path("ModifyIndex").asLong();
-    }
-
-    private JsonNode get(String path) throws Exception {
-        return JSON.readTree(agent.client().get(path, TIMEOUT).body());
     }
 }

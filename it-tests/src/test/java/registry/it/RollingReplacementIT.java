@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
@@ -46,7 +47,6 @@ import registry.common.client.RegistryClient;
  */
 @ExtendWith(NodeLogs.class)
 final class RollingReplacementIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final int REQUESTS_PER_SECOND = 20;
     private static final Path PREVIOUS_RELEASE =
@@ -257,7 +257,8 @@ final class RollingReplacementIT {
             }
             case DATA -> {
                 Node node = randomNode(cluster.nodes());
-                assertThat(node.client().put("/v1/snapshot", snapshot, TIMEOUT).isOk()).isTrue();
+                assertThat(node.client().put("/v1/snapshot", snapshot, WAIT_TIMEOUT).isOk())
+                        .isTrue();
             }
             case VERSION -> {
                 if (!previousReleaseNodes.isEmpty()) {
@@ -364,7 +365,7 @@ final class RollingReplacementIT {
 
     private static RegistryClient.Response send(Node node, String method, String path, String body)
             throws Exception {
-        var response = node.client().send(method, path, body.getBytes(UTF_8), TIMEOUT);
+        var response = node.send(method, path, body);
         assertThat(response.isOk()).as("%s %s: %s", node, path, response.text()).isTrue();
         return response;
     }
