@@ -632,9 +632,10 @@ paths:
       tags: [health]
       summary: Dismiss a problem
       description: |-
-        Not in Consul. Ends a problem about a service, node or HAProxy that has disappeared. Only a problem with
-        `Dismissible` set can be dismissed. For an HAProxy, the request deletes its last status report. The problem is
-        reported again if the service or HAProxy returns and then disappears again.
+        Not in Consul. Ends a problem about a service, node or HAProxy that has disappeared, or about requests that
+        failed in the past. Only a problem with `Dismissible` set can be dismissed. For an HAProxy that has
+        disappeared, the request deletes its last status report. The problem is reported again if the service or
+        HAProxy returns and then disappears again, or if another request fails.
 
         Required ACL: `operator:write`, and `node:read` or `service:read` on the problem's `Name`. Services that the
         token cannot read are not dismissed.
@@ -4598,10 +4599,14 @@ components:
           items:
             type: object
             properties:
-              Subject: {type: string, enum: [servers, service, haproxy, node], description: Type of the affected component.}
+              Subject: {type: string, enum: [servers, service, haproxy, node, backend], description: Type of the affected component. A `backend` belongs to a service in another datacenter.}
               Name: {type: string, description: Name of the service or node. May be empty.}
               Part: {type: string, description: 'An opaque value that distinguishes the symptoms of one component, such as the instances of a service.'}
               Outage: {type: boolean, description: 'True if clients are affected, and false for a risk.'}
+              Timing:
+                type: string
+                enum: [continuous, intermittent, past]
+                description: When the symptom is present. `intermittent` means during each failed attempt to start a service. `past` means that requests have stopped failing, but too few have succeeded since.
     ServiceState:
       type: object
       description: The health of one service, as its clients experience it.
@@ -4617,6 +4622,10 @@ components:
           type: array
           items: {$ref: '#/components/schemas/HealthCause'}
           description: The failing checks, up to a maximum of five. Checks that only report a warning are listed last. Otherwise, the checks that affect the most instances come first.
+        Backends:
+          type: array
+          items: {type: string}
+          description: Keys of the HAProxy backends through which clients reach the service, except those whose failed requests have been dismissed or have expired.
     HealthCause:
       type: object
       description: A failing or flapping check.

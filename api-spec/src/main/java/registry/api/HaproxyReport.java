@@ -116,6 +116,8 @@ public record HaproxyReport(
      * @param datacenter the datacenter of the service, or null for the local one
      * @param backup the service or datacenter to which HAProxy has failed over, or null
      * @param error the error of the last catalog query, or null if it succeeded
+     * @param lastFailureAt the time of the last failed request if the failures have paused, and
+     *     otherwise null
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
     public record Backend(

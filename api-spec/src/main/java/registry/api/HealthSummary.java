@@ -143,6 +143,10 @@ public record HealthSummary(
         SERVICE,
         HAPROXY,
         NODE,
+        /**
+         * An HAProxy backend for a service in another datacenter. Only symptoms have this subject.
+         */
+        BACKEND,
         OTHER;
 
         @JsonCreator
@@ -278,6 +282,23 @@ public record HealthSummary(
                     id, advice, since, services, causes, List.of(Symptom.risk(subject, name, id)));
         }
 
+        public Problem withDismissible(boolean dismissible) {
+            return new Problem(
+                    id,
+                    kind,
+                    subject,
+                    name,
+                    state,
+                    title,
+                    detail,
+                    advice,
+                    since,
+                    dismissible,
+                    services,
+                    causes,
+                    symptoms);
+        }
+
         public Problem withAdvice(List<Advice> advice) {
             return copy(id, advice, since, services, causes, symptoms);
         }
@@ -335,17 +356,43 @@ public record HealthSummary(
      * @param part distinguishes the risks of one component, such as the instances of a service
      * @param outage whether clients are affected
      */
-    public record Symptom(Subject subject, String name, String part, boolean outage) {
+    public record Symptom(
+            Subject subject, String name, String part, boolean outage, Timing timing) {
         public Symptom {
             subject = Objects.requireNonNullElse(subject, Subject.OTHER);
+            timing = Objects.requireNonNullElse(timing, Timing.CONTINUOUS);
         }
 
         public static Symptom outage(Subject subject, String name) {
-            return new Symptom(subject, name, "", true);
+            return new Symptom(subject, name, "", true, Timing.CONTINUOUS);
         }
 
         public static Symptom risk(Subject subject, String name, String part) {
-            return new Symptom(subject, name, part, false);
+            return new Symptom(subject, name, part, false, Timing.CONTINUOUS);
+        }
+
+        public Symptom withTiming(Timing timing) {
+            return new Symptom(subject, name, part, outage, timing);
+        }
+    }
+
+    /** When a symptom is present in the summary. */
+    public enum Timing {
+        /** For as long as the failure lasts. */
+        CONTINUOUS,
+        /** During each failed attempt to start a service, but not between the attempts. */
+        INTERMITTENT,
+        /** After requests have stopped failing, while too few have succeeded to show a recovery. */
+        PAST;
+
+        @JsonCreator
+        public static Timing of(String value) {
+            return LowercaseEnums.parse(value, CONTINUOUS);
+        }
+
+        @JsonValue
+        public String jsonValue() {
+            return LowercaseEnums.format(this);
         }
     }
 
@@ -365,6 +412,8 @@ public record HealthSummary(
      * @param healthy the number of instances whose checks are all passing and not flapping
      * @param causes the failing checks, at most {@link #MAX_CAUSES}. Warnings come after all other
      *     checks. Within each group, checks that affect more instances come first.
+     * @param backends the keys of the HAProxy backends through which clients reach the service,
+     *     except those whose failed requests have been dismissed or have expired
      */
     public record ServiceState(
             String name,
@@ -374,7 +423,8 @@ public record HealthSummary(
             @Nullable Instant since,
             int healthy,
             int instances,
-            List<Cause> causes) {
+            List<Cause> causes,
+            List<String> backends) {
         public static final int MAX_CAUSES = 5;
 
         public ServiceState {

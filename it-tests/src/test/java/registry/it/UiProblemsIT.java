@@ -216,7 +216,10 @@ final class UiProblemsIT {
 
     private static ObjectNode summary(boolean hasLeader, List<Problem> problems) {
         var totals = new Totals(1, 0, 1, 1, 1, 0, 1);
-        var states = List.of(new ServiceState(NAME, State.DOWN, "down", "", null, 0, 1, List.of()));
+        var states =
+                List.of(
+                        new ServiceState(
+                                NAME, State.DOWN, "down", "", null, 0, 1, List.of(), List.of()));
         var summary =
                 new HealthSummary(
                         State.DOWN,

@@ -5,7 +5,7 @@ final class App {
     final String service;
     final Host host;
     final int port;
-    final String id;
+    String id;
     String tag = "";
     boolean isRunning;
     boolean isInMaintenance;

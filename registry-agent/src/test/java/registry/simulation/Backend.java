@@ -16,6 +16,9 @@ final class Backend {
     private final Random random;
     double requestsPerSecond;
 
+    /** Whether the backend is part of HAProxy's configuration. */
+    boolean exists = true;
+
     /** The servers in HAProxy, and whether each is draining. */
     private Map<App, Boolean> servers = Map.of();
 
@@ -34,6 +37,8 @@ final class Backend {
     private int lastFailure = -1000;
     private long successesSinceFailure = 1000;
     private long failuresOfFault;
+    private boolean haveFailuresPaused;
+    private boolean hadNoServer;
 
     /** The last report of a stopped controller stays in effect, although the failures may end. */
     private boolean reportMayShowFailures;
@@ -104,6 +109,13 @@ final class Backend {
                         : 0;
 
         boolean hasNoServer = pool.isEmpty() && !key.startsWith("public:");
+        haveFailuresPaused |= now - lastFailure >= 19 || !isMonitored;
+        boolean haveResumed = haveFailuresPaused && IntStream.of(recentFailures).sum() >= 15;
+        if (haveResumed || (pool.isEmpty() && !hadNoServer)) {
+            oracle.allowRepetition(service);
+            haveFailuresPaused &= !haveResumed;
+        }
+        hadNoServer = pool.isEmpty();
         if (isMonitored && (hasNoServer || (errorRate > 0 && keepsFailing()))) {
             oracle.outage(service);
         } else if (hasNoServer

@@ -46,8 +46,13 @@ final class Balancer {
         backends.forEach(Backend::resetCounters);
     }
 
+    Backend backend(String key) {
+        return backends.stream().filter(each -> each.key.equals(key)).findFirst().orElseThrow();
+    }
+
     void tick() {
-        for (Backend backend : backends) {
+        List<Backend> configured = backends.stream().filter(each -> each.exists).toList();
+        for (Backend backend : configured) {
             if (isMonitored()) {
                 backend.reconcile(site.hosts);
             }
@@ -62,8 +67,8 @@ final class Balancer {
                     controller == null ? new SimulatedController(report, site.clock) : controller;
             report =
                     controller.report(
-                            backends.stream().map(Backend::state).toList(),
-                            backends.stream()
+                            configured.stream().map(Backend::state).toList(),
+                            configured.stream()
                                     .map(Backend::counters)
                                     .collect(Collectors.joining("\n")),
                             site.clock);

@@ -10,7 +10,10 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import registry.agent.watch.SimulatedWatch;
+import registry.simulation.Operations.RareFault;
 
 /**
  * Runs random {@link Operations} on a {@link Site}, while the {@link Oracle} checks the
@@ -35,6 +38,24 @@ class NotificationSimulationTest {
     @Tag("verify")
     void notifiesOfExactlyTheOutagesAndLastingRisks() {
         assertThat(simulate(10, HALF_HOUR, true)).isPositive();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    @Tag("verify")
+    void notifiesOfRareFault(RareFault fault) {
+        for (long seed = SEED; seed < SEED + 4; seed++) {
+            Random random = Random.from(new SplittableRandom(seed));
+            var site = new Site(random);
+            var operations = new Operations(site, random);
+            site.clock.after(Duration.ofSeconds(30), () -> operations.startFault(fault));
+
+            int messages = runUntilIdle(site, operations, Duration.ofMinutes(1));
+
+            assertThat(messages)
+                    .as("seed %d: %s", seed, site.oracle.log)
+                    .isBetween(2, fault == RareFault.IDLE_SERVICE ? 4 : 2);
+        }
     }
 
     @Test
@@ -69,6 +90,10 @@ class NotificationSimulationTest {
                     Duration.ofSeconds(second),
                     isFault ? operations::startFault : operations::startRoutineWork);
         }
+        return runUntilIdle(site, operations, duration);
+    }
+
+    private static int runUntilIdle(Site site, Operations operations, Duration duration) {
         var watch = new SimulatedWatch(site.leader, site.clock, site.oracle::receive);
         BooleanSupplier isOver = () -> site.now() > duration.toSeconds() && operations.isIdle();
         while (!isOver.getAsBoolean()) {

@@ -1,5 +1,7 @@
 package registry.simulation;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,7 +34,7 @@ final class Operations {
         Balancer balancer = pick(site.balancers);
         // The first worker runs the services that have only one instance.
         Host worker = pick(site.workers.subList(1, 3));
-        switch (random.nextInt(10)) {
+        switch (random.nextInt(12)) {
             case 0 -> start("rolling deployment", () -> deployInPlace(service), service);
             case 1 -> start("replacement", () -> replace(service), service);
             case 2 -> start("scaling", () -> scale(service), service);
@@ -57,7 +59,35 @@ final class Operations {
                             "balancers",
                             "web",
                             "shop");
+            case 9 -> start("recurring job", () -> repeatJob(worker), worker.name, "servers");
+            case 10 ->
+                    start(
+                            "abandoned deployment",
+                            () -> crashLoop(worker, between(10, 200)),
+                            worker.name,
+                            "servers");
             default -> start("reload", balancer::reload, balancer.host.name);
+        }
+    }
+
+    /** The faults that are too rare in random runs, because they exclude other operations. */
+    enum RareFault {
+        CRASH_LOOP,
+        LOST_TAG,
+        IDLE_SERVICE
+    }
+
+    void startFault(RareFault fault) {
+        Host worker = pick(site.workers);
+        switch (fault) {
+            case CRASH_LOOP ->
+                    start(
+                            "crash loop",
+                            () -> crashLoop(worker, between(500, 700)),
+                            worker.name,
+                            "servers");
+            case LOST_TAG -> startAlone("lost tag", () -> loseTag(worker));
+            case IDLE_SERVICE -> startAlone("idle service", this::failAndBecomeIdle);
         }
     }
 
@@ -70,7 +100,7 @@ final class Operations {
         Host server = pick(site.servers);
         Balancer balancer = pick(site.balancers);
         double rate = pick(List.of(0.05, 0.3, 0.75, 1.0));
-        switch (random.nextInt(14)) {
+        switch (random.nextInt(17)) {
             case 0, 1 ->
                     fault("crash" + ids, on -> apps.forEach(app -> app.isRunning = !on), service);
             case 2, 3 ->
@@ -115,12 +145,132 @@ final class Operations {
                             "no primary",
                             on -> site.apps("db").getFirst().tag = on ? "replica" : "primary",
                             "db");
+            case 13, 14, 15 -> startFault(pick(List.of(RareFault.values())));
             default ->
                     start(
                             "broken first deployment",
                             () -> runOnce("job" + site.now(), between(300, 600)),
                             "job");
         }
+    }
+
+    private void repeatJob(Host host) {
+        String service = "job" + site.now();
+        boolean reusesId = random.nextBoolean();
+        int maxSeconds = pick(List.of(1, 5, 60));
+        int maxGap = pick(List.of(15, 100));
+        while (offset < 400) {
+            List<App> run = new ArrayList<>();
+            then(between(10, maxGap), () -> run.add(register(service, host, reusesId)));
+            then(between(2, 7), () -> run.getFirst().isRunning = true);
+            then(between(2, maxSeconds + 1), () -> site.remove(run.getFirst()));
+        }
+    }
+
+    /** Registers instances that never pass, and deregisters each before it counts as an outage. */
+    private void crashLoop(Host host, int seconds) {
+        String service = "job" + site.now();
+        boolean reusesId = random.nextBoolean();
+        int gap = between(4, 50);
+        if (random.nextBoolean()) {
+            App app = register(service, host, reusesId);
+            app.isRunning = true;
+            then(10, () -> site.remove(app));
+        }
+        int start = offset;
+        while (offset < seconds) {
+            List<App> attempt = new ArrayList<>();
+            then(between(gap, gap + 3), () -> attempt.add(register(service, host, reusesId)));
+            then(between(5, 7), () -> site.remove(attempt.getFirst()));
+        }
+        for (int second = start; second < offset; second++) {
+            // The message is sent during an attempt, so it may be due up to one gap later.
+            boolean isRequired = second > start + 2 * gap + 20;
+            site.clock.after(
+                    Duration.ofSeconds(second),
+                    () -> {
+                        site.oracle.possibleRisk(service, service);
+                        if (isRequired) {
+                            site.oracle.risk(service, service);
+                        }
+                    });
+        }
+        offset += 2 * gap;
+    }
+
+    private App register(String service, Host host, boolean reusesId) {
+        App app = site.add(service, host);
+        app.id = reusesId ? service : app.id;
+        return app;
+    }
+
+    /** A deployment omits the tag of a publish rule, and HAProxy later loses the backend. */
+    private void loseTag(Host host) {
+        App app = site.add("preview", host);
+        app.isRunning = true;
+        List<Backend> backends =
+                site.balancers.stream().map(each -> each.backend("public:preview")).toList();
+        then(10, () -> backends.forEach(each -> each.requestsPerSecond = 5));
+        then(10, () -> app.tag = "lost");
+        then(0, () -> site.oracle.unrecovered.add("preview"));
+        then(between(40, 100), () -> backends.forEach(each -> each.exists = false));
+        then(50, () -> site.oracle.checkEnded("preview"));
+        then(
+                0,
+                () -> {
+                    site.oracle.unrecovered.remove("preview");
+                    site.remove(app);
+                    for (Backend backend : backends) {
+                        backend.requestsPerSecond = 0;
+                        backend.resetCounters();
+                        backend.exists = true;
+                    }
+                });
+    }
+
+    /** A service fails under traffic, and is repaired after its clients have given up. */
+    private void failAndBecomeIdle() {
+        List<App> apps = site.apps("shop");
+        List<Backend> backends = site.balancers.stream().map(each -> each.backend("shop")).toList();
+        Consumer<Double> setRate = rate -> backends.forEach(each -> each.requestsPerSecond = rate);
+        Consumer<Boolean> errors = on -> apps.forEach(app -> app.errorRate = on ? 1 : 0);
+        Consumer<Boolean> crash = on -> apps.forEach(app -> app.isRunning = !on);
+        setRate.accept(5.0);
+        errors.accept(true);
+        then(40, () -> setRate.accept(0.0));
+        then(1, () -> errors.accept(false));
+        if (random.nextBoolean()) {
+            then(
+                    between(25, 100),
+                    () -> {
+                        site.oracle.unrecovered.add("shop");
+                        assertThat(site.leader.dismiss("service:shop")).isTrue();
+                    });
+            then(45, () -> site.oracle.checkEnded("shop"));
+            then(0, () -> site.oracle.unrecovered.remove("shop"));
+        }
+        boolean crashes = random.nextBoolean();
+        Consumer<Boolean> next = crashes ? crash : errors;
+        then(
+                between(60, 200),
+                () -> {
+                    site.oracle.forgetOutage("shop");
+                    setRate.accept(!crashes || random.nextBoolean() ? 5.0 : 0.0);
+                    next.accept(true);
+                });
+        then(45, () -> next.accept(false));
+        then(0, () -> setRate.accept(5.0));
+    }
+
+    /** Starts an operation whose outcome can be predicted only if nothing else is going on. */
+    private void startAlone(String name, Runnable schedule) {
+        Stream<String> services =
+                Stream.of("shop", "shop requests", "preview", "servers", "balancers");
+        start(
+                name,
+                schedule,
+                Stream.concat(services, site.hosts.stream().map(host -> host.name))
+                        .toArray(String[]::new));
     }
 
     private void deployInPlace(String service) {

@@ -40,6 +40,9 @@ final class Oracle {
     /** The names whose outage has continued without interruption since it was announced. */
     private final Set<String> announced = new HashSet<>();
 
+    /** The services whose incident must end with CLOSED, because nothing shows a recovery. */
+    final Set<String> unrecovered = new HashSet<>();
+
     private int now;
     private int secondsWithoutLeader;
 
@@ -55,6 +58,23 @@ final class Oracle {
 
     void possibleOutage(String name) {
         lastPossibleOutages.put(name, now);
+    }
+
+    /** Accepts another message about an outage that has changed its cause or has resumed. */
+    void allowRepetition(String name) {
+        announced.remove(name);
+    }
+
+    /** Requires a new message for the next outage, even if an incident is still open. */
+    void forgetOutage(String name) {
+        open.values().forEach(incident -> incident.down().remove(name));
+    }
+
+    void checkEnded(String name) {
+        check(
+                open.values().stream().noneMatch(each -> each.down().contains(name)),
+                "missed end",
+                name);
     }
 
     void risk(String name, Object source) {
@@ -154,6 +174,11 @@ final class Oracle {
                 case "healthy", "unknown" -> {
                     // A premature end shows up as a missed outage or risk in the next second.
                     check(!incident.names().isEmpty(), "end without a start", id);
+                    check(
+                            change.path("To").asText().equals("unknown")
+                                    || Collections.disjoint(incident.down(), unrecovered),
+                            "false recovery",
+                            id);
                     open.remove(id);
                 }
                 default -> check(false, "unwanted state", id);

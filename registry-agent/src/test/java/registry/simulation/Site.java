@@ -26,6 +26,7 @@ final class Site {
     boolean isWatchRestarting;
 
     private final Map<String, Integer> servingSeconds = new HashMap<>();
+    private final Map<String, Boolean> wasUsable = new HashMap<>();
     private int nextPort = 1;
 
     Site(Random random) {
@@ -133,6 +134,9 @@ final class Site {
         }
         servingSeconds.keySet().retainAll(isUsable.keySet());
         isUsable.forEach((service, usable) -> {
+            if (Boolean.TRUE.equals(wasUsable.put(service, usable)) && !usable) {
+                oracle.allowRepetition(service);
+            }
             if (!usable && servingSeconds.getOrDefault(service, 0) >= MIN_SERVING_SECONDS) {
                 oracle.outage(service);
             } else if (!usable && servingSeconds.containsKey(service)) {

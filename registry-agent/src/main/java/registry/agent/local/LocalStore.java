@@ -247,8 +247,10 @@ public final class LocalStore implements WatchStore {
 
     @Override
     public void saveSeen(String watch, String seen) {
-        byte[] value = seen.getBytes(StandardCharsets.UTF_8);
-        store.put(NodeStore.LOCAL, utf8(key('w', watch)), value, false);
+        Changes changes = changes();
+        changes.rows.put(key('w', watch), utf8(seen));
+        changes.submit();
+        flushUnlessStalled();
     }
 
     @Override

@@ -21,9 +21,11 @@ import registry.agent.notification.HealthNotification.Change;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
+import registry.api.HealthSummary.Timing;
 import registry.api.json.Json;
 
 /**
@@ -35,7 +37,11 @@ import registry.api.json.Json;
  *   <li>A problem is announced when it has an unreported symptom that has lasted for the delay of
  *       an outage or a risk. This opens or updates an incident, which covers the problem's
  *       symptoms.
- *   <li>Further risks of a service join its open incident without a message.
+ *   <li>Further risks of a service join its open incident without a message. So does a {@link
+ *       Timing#PAST} outage. It replaces the original symptom, so the service's next outage is
+ *       announced.
+ *   <li>An {@link Timing#INTERMITTENT} risk is timed across its gaps, and counts from its third
+ *       appearance.
  *   <li>A reported symptom is forgotten after it has been absent for {@link #RECOVERY_DELAY}. An
  *       incident ends when it has no symptoms left.
  *   <li>A poll that fails or finds no leader shows only the outage {@link #CLUSTER_ID}. Nothing
@@ -55,6 +61,12 @@ public final class ProblemTracker {
      */
     private static final double MAX_GAP_FRACTION = 0.1;
 
+    /** The longest gap between the failed attempts of one crash loop. */
+    private static final Duration MAX_ATTEMPT_GAP = Duration.ofMinutes(5);
+
+    /** A second attempt may be the fix for a failed deployment, so a loop needs a third. */
+    private static final int MIN_LOOP_GAPS = 2;
+
     private static final Symptom NO_LEADER = Symptom.outage(Subject.SERVERS, "");
 
     /**
@@ -63,6 +75,7 @@ public final class ProblemTracker {
      * @param announced the symptoms at the time of the last message, and those of the HAProxy
      *     reports with which they disappeared
      * @param symptoms the symptoms that keep the incident open
+     * @param backends the {@link ServiceState#backends} of each service when it was announced
      */
     private record Incident(
             String id,
@@ -70,16 +83,21 @@ public final class ProblemTracker {
             String title,
             @Nullable Instant since,
             List<Symptom> announced,
-            Set<Symptom> symptoms) {
+            Set<Symptom> symptoms,
+            Map<String, Set<String>> backends) {
         Incident {
             announced = new ArrayList<>(announced);
             symptoms = symptoms == null ? new LinkedHashSet<>() : new LinkedHashSet<>(symptoms);
         }
     }
 
-    /** A query whether the service, node or HAProxy of a symptom is still registered. */
-    public interface Inventory {
-        boolean contains(Symptom symptom) throws IOException, InterruptedException;
+    /** The periods in which an intermittent symptom was absent. */
+    private record Gaps(int count, long longestNanos) {
+        static final Gaps NONE = new Gaps(0, 0);
+
+        Gaps plus(long nanos) {
+            return new Gaps(count + 1, Math.max(longestNanos, nanos));
+        }
     }
 
     private final Duration outageDelay;
@@ -88,6 +106,8 @@ public final class ProblemTracker {
     private final Map<Symptom, Long> firstSeen = new HashMap<>();
     private final Map<Symptom, Long> lastSeen = new HashMap<>();
     private final Map<String, Problem> problems = new TreeMap<>();
+    private final Map<Symptom, Gaps> gaps = new HashMap<>();
+    private List<ServiceState> services = List.of();
     private long now;
 
     /**
@@ -110,7 +130,9 @@ public final class ProblemTracker {
 
     /** Records the result of a poll. */
     public void observe(HealthSummary summary, long nowNanos) {
+        long previousPoll = now;
         now = nowNanos;
+        services = summary.serviceStates();
         Set<Symptom> ended = new HashSet<>(currentSymptoms());
         problems.clear();
         boolean hasLeader = summary.leader();
@@ -131,18 +153,38 @@ public final class ProblemTracker {
         }
         for (Symptom symptom : current) {
             firstSeen.putIfAbsent(symptom, now);
-            lastSeen.put(symptom, now);
+            Long seen = lastSeen.put(symptom, now);
+            if (symptom.timing() == Timing.INTERMITTENT
+                    && seen != null
+                    && seen - previousPoll < 0) {
+                gaps.put(symptom, gapsOf(symptom).plus(now - seen));
+            }
         }
         Set<Symptom> reported = reported();
         incidents.values().forEach(incident -> extend(incident, current, reported));
         lastSeen.entrySet()
-                .removeIf(each ->
-                        now - each.getValue()
-                                > (reported.contains(each.getKey())
-                                        ? RECOVERY_DELAY.toNanos()
-                                        : (long) (delayNanos(each.getKey()) * MAX_GAP_FRACTION)));
+                .removeIf(each -> now - each.getValue() > maxGapNanos(each.getKey(), reported));
         firstSeen.keySet().retainAll(lastSeen.keySet());
-        incidents.values().forEach(incident -> incident.symptoms().retainAll(lastSeen.keySet()));
+        gaps.keySet().retainAll(lastSeen.keySet());
+        incidents.values().forEach(incident -> incident.symptoms().removeIf(this::hasEnded));
+    }
+
+    private long maxGapNanos(Symptom symptom, Set<Symptom> reported) {
+        if (symptom.timing() == Timing.INTERMITTENT) {
+            return MAX_ATTEMPT_GAP.toNanos();
+        }
+        return reported.contains(symptom)
+                ? RECOVERY_DELAY.toNanos()
+                : (long) (delayNanos(symptom) * MAX_GAP_FRACTION);
+    }
+
+    private boolean hasEnded(Symptom symptom) {
+        Long seen = lastSeen.get(symptom);
+        return seen == null || now - seen > RECOVERY_DELAY.toNanos();
+    }
+
+    private Gaps gapsOf(Symptom symptom) {
+        return gaps.getOrDefault(symptom, Gaps.NONE);
     }
 
     private List<Symptom> currentSymptoms() {
@@ -177,13 +219,18 @@ public final class ProblemTracker {
                     .filter(current::contains)
                     .forEach(incident.symptoms()::add);
         }
-        Set<String> services =
+        current.stream()
+                .filter(each ->
+                        each.timing() == Timing.PAST
+                                && incident.symptoms().contains(each.withTiming(Timing.CONTINUOUS)))
+                .forEach(incident.symptoms()::add);
+        Set<String> affected =
                 incident.symptoms().stream()
                         .filter(each -> each.subject() == Subject.SERVICE && !each.name().isEmpty())
                         .map(Symptom::name)
                         .collect(Collectors.toSet());
         current.stream()
-                .filter(each -> each.subject() == Subject.SERVICE && services.contains(each.name()))
+                .filter(each -> each.subject() == Subject.SERVICE && affected.contains(each.name()))
                 .filter(each -> each.outage() ? reported.contains(each) : !reported.contains(each))
                 .forEach(incident.symptoms()::add);
         Problem problem = problems.get(incident.id());
@@ -206,7 +253,9 @@ public final class ProblemTracker {
     }
 
     private boolean hasLasted(Symptom symptom) {
-        return now - firstSeen.getOrDefault(symptom, now) >= delayNanos(symptom);
+        return now - firstSeen.getOrDefault(symptom, now) >= delayNanos(symptom)
+                && (symptom.timing() != Timing.INTERMITTENT
+                        || gapsOf(symptom).count() >= MIN_LOOP_GAPS);
     }
 
     /** HAProxy notices a failed host before gossip does. The two belong in the same message. */
@@ -231,16 +280,24 @@ public final class ProblemTracker {
                     problem.symptoms().stream().filter(each -> !reported.contains(each)).toList();
             boolean isOutage = unreported.stream().anyMatch(Symptom::outage);
             // A risk waits for an unconfirmed outage, so that the two cause only one message.
-            if (unreported.stream().anyMatch(each -> each.outage() == isOutage && hasLasted(each))
-                    || (unreported.stream().anyMatch(this::isRecentNodeFailure)
-                            && affectsAny(problem, newlyDown))) {
+            boolean isDue =
+                    unreported.stream()
+                                    .anyMatch(each -> each.outage() == isOutage && hasLasted(each))
+                            || (unreported.stream().anyMatch(this::isRecentNodeFailure)
+                                    && affectsAny(problem, newlyDown));
+            // The outages of a fast crash loop are too short to ever be confirmed.
+            boolean isLoop =
+                    unreported.stream()
+                            .anyMatch(each ->
+                                    each.timing() == Timing.INTERMITTENT && hasLasted(each));
+            if (isDue || isLoop) {
                 Incident known = incidents.get(id);
                 ProblemText text = ProblemText.of(problem);
                 changes.add(
                         new Change(
                                 id,
                                 known == null ? State.HEALTHY : known.state(),
-                                isOutage ? State.DOWN : State.DEGRADED,
+                                isOutage && isDue ? State.DOWN : State.DEGRADED,
                                 text.title(),
                                 text.detail(),
                                 text.advice(),
@@ -266,14 +323,25 @@ public final class ProblemTracker {
                 .anyMatch(each -> services.contains(each.toLowerCase(Locale.ROOT)));
     }
 
-    private static Optional<Change> end(Incident incident, Inventory inventory)
+    private Optional<Change> end(Incident incident, Inventory inventory)
             throws InterruptedException {
         boolean hasRecovered = true;
-        Set<String> checked = new HashSet<>();
+        Set<Symptom> subjects =
+                incident.announced().stream()
+                        .filter(each -> !each.name().isEmpty())
+                        .map(each ->
+                                Symptom.risk(
+                                        each.subject(),
+                                        each.name(),
+                                        each.subject() == Subject.BACKEND ? each.part() : ""))
+                        .collect(Collectors.toSet());
         try {
-            for (Symptom each : incident.announced()) {
-                if (!each.name().isEmpty() && checked.add(each.subject() + ":" + each.name())) {
-                    hasRecovered &= inventory.contains(each);
+            for (Symptom subject : subjects) {
+                if (!hasRecovered(subject, incident, inventory)) {
+                    if (expectsAnotherAttempt(subject)) {
+                        return Optional.empty();
+                    }
+                    hasRecovered = false;
                 }
             }
         } catch (IOException retriedAfterNextPoll) {
@@ -290,13 +358,55 @@ public final class ProblemTracker {
                         incident.since()));
     }
 
+    private static boolean hasRecovered(Symptom symptom, Incident incident, Inventory inventory)
+            throws IOException, InterruptedException {
+        String name = symptom.name();
+        return switch (symptom.subject()) {
+            case SERVICE ->
+                    inventory
+                            .service(name)
+                            .filter(service -> service.instances() > 0)
+                            .filter(service ->
+                                    service.backends()
+                                            .containsAll(
+                                                    incident.backends()
+                                                            .getOrDefault(name, Set.of())))
+                            .isPresent();
+            case NODE, SERVERS -> inventory.hasNode(name);
+            case HAPROXY -> !inventory.reports(name).isEmpty();
+            case BACKEND ->
+                    inventory.reports(name).stream()
+                            .flatMap(report -> report.services().stream())
+                            .anyMatch(each ->
+                                    each.key().equals(symptom.part()) && !each.hasRequestRisk());
+            case OTHER -> true;
+        };
+    }
+
+    /** Returns whether a service has been absent for less than twice the gaps of its crash loop. */
+    private boolean expectsAnotherAttempt(Symptom subject) {
+        return gaps.keySet().stream()
+                .filter(each ->
+                        each.subject() == subject.subject() && each.name().equals(subject.name()))
+                .anyMatch(each ->
+                        now - lastSeen.getOrDefault(each, now) < 2 * gapsOf(each).longestNanos());
+    }
+
     /** Records that the handler has accepted the latest result of {@link #due}. */
     public void markDelivered(List<Change> changes) {
         for (Change change : changes) {
+            Set<Symptom> reported = reported();
             Incident previous = incidents.remove(change.id());
             Problem problem = problems.get(change.id());
             if (problem != null && !problem.symptoms().isEmpty()) {
-                Set<Symptom> symptoms = new LinkedHashSet<>(problem.symptoms());
+                List<Symptom> announced =
+                        problem.symptoms().stream()
+                                .filter(each ->
+                                        change.to() == State.DOWN
+                                                || !each.outage()
+                                                || reported.contains(each))
+                                .toList();
+                Set<Symptom> symptoms = new LinkedHashSet<>(announced);
                 symptoms.addAll(previous == null ? Set.of() : previous.symptoms());
                 incidents.put(
                         change.id(),
@@ -305,10 +415,38 @@ public final class ProblemTracker {
                                 change.to(),
                                 change.title(),
                                 change.since(),
-                                problem.symptoms(),
-                                symptoms));
+                                announced,
+                                symptoms,
+                                backends(announced, previous)));
+            } else if (previous != null) {
+                // The delay of a crash loop starts again.
+                firstSeen
+                        .keySet()
+                        .removeIf(each ->
+                                each.timing() == Timing.INTERMITTENT
+                                        && previous.announced().stream()
+                                                .anyMatch(old -> old.name().equals(each.name())));
             }
         }
+    }
+
+    private Map<String, Set<String>> backends(
+            List<Symptom> announced, @Nullable Incident previous) {
+        Map<String, Set<String>> backends =
+                new TreeMap<>(previous == null ? Map.of() : previous.backends());
+        Set<String> names =
+                announced.stream()
+                        .filter(each -> each.subject() == Subject.SERVICE)
+                        .map(Symptom::name)
+                        .collect(Collectors.toSet());
+        for (ServiceState service : services) {
+            String name = service.name().toLowerCase(Locale.ROOT);
+            if (names.contains(name)) {
+                backends.computeIfAbsent(name, _ -> new LinkedHashSet<>())
+                        .addAll(service.backends());
+            }
+        }
+        return backends;
     }
 
     /** Returns the state to store for the next start. */

@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -10,17 +9,14 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.config.WatchDefinition;
 import registry.agent.notification.HealthNotification;
 import registry.agent.notification.HealthNotification.Change;
+import registry.agent.notification.Inventory;
 import registry.agent.notification.ProblemTracker;
-import registry.api.HaproxyReport;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
-import registry.api.HealthSummary.Subject;
-import registry.api.HealthSummary.Symptom;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
-import registry.common.client.UrlQuery;
 import registry.common.task.Clock;
 
 /**
@@ -39,7 +35,8 @@ public final class HealthWatch {
     /** How long an outage must last. It hides elections, failovers and restarts of an agent. */
     private static final Duration OUTAGE_DELAY = Duration.ofSeconds(10);
 
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    /** The delay after a failed delivery. It does not grow, because an outage may be pending. */
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(15);
 
     /** The source of the health summary. */
     interface Source {
@@ -47,7 +44,7 @@ public final class HealthWatch {
     }
 
     /** The datacenter that is watched. */
-    record Target(String datacenter, Source source, ProblemTracker.Inventory inventory) {}
+    record Target(String datacenter, Source source, Inventory inventory) {}
 
     private final Target target;
     private final Duration riskDelay;
@@ -98,37 +95,8 @@ public final class HealthWatch {
             WatchDefinition definition, RegistryClient agent, String localDatacenter) {
         WatchPlan plan = WatchPlan.of(definition);
         String datacenter = definition.parameters().path("datacenter").asText("");
-        return new Target(
-                datacenter.isEmpty() ? localDatacenter : datacenter,
-                () -> parse(plan.result(agent.get(plan.target(), REQUEST_TIMEOUT))),
-                symptom -> {
-                    if (symptom.subject() == Subject.OTHER) {
-                        return true;
-                    }
-                    var response =
-                            agent.get(registrationPath(symptom, datacenter), REQUEST_TIMEOUT);
-                    return response.status() / 100 != 4 && !plan.result(response).isEmpty();
-                });
-    }
-
-    private static HealthSummary parse(JsonNode response) throws IOException {
-        return Json.mapper().treeToValue(response, HealthSummary.class);
-    }
-
-    private static String registrationPath(Symptom symptom, String datacenter) {
-        var query =
-                new UrlQuery()
-                        .addIfNotEmpty("dc", datacenter)
-                        .addIf(symptom.subject() == Subject.HAPROXY, "keys", "");
-        String path =
-                switch (symptom.subject()) {
-                    case SERVICE -> UrlQuery.path("/v1/catalog/service/", symptom.name());
-                    case NODE, SERVERS, OTHER -> UrlQuery.path("/v1/catalog/node/", symptom.name());
-                    case HAPROXY ->
-                            UrlQuery.path(
-                                    "/v1/kv/" + HaproxyReport.KV_PREFIX, symptom.name() + "/");
-                };
-        return path + query.encoded();
+        var source = new AgentSource(agent, plan, datacenter);
+        return new Target(datacenter.isEmpty() ? localDatacenter : datacenter, source, source);
     }
 
     /**
@@ -151,13 +119,12 @@ public final class HealthWatch {
     public void run(@Nullable String saved, Consumer<String> save) throws InterruptedException {
         HealthSummary summary = poll();
         long now = clock.nanos();
-        var tracker = new ProblemTracker(OUTAGE_DELAY, riskDelay, saved, now);
+        ProblemTracker tracker = restore(saved, now);
         boolean isNew = saved == null;
         long nextDelivery = now + (isNew ? OUTAGE_DELAY.toNanos() : 0);
-        int failures = 0;
         while (true) {
-            tracker.observe(summary, now);
             try {
+                tracker.observe(summary, now);
                 if (now - nextDelivery >= 0) {
                     List<Change> changes = tracker.due(target.inventory());
                     if ((isNew || !changes.isEmpty()) && !deliver(summary, changes)) {
@@ -165,23 +132,40 @@ public final class HealthWatch {
                     }
                     tracker.markDelivered(changes);
                     isNew = false;
-                    failures = 0;
                 }
             } catch (IOException e) {
                 checkInterrupted();
-                Duration delay = WatchLoop.retryDelay(++failures);
-                nextDelivery = clock.nanos() + delay.toNanos();
+                nextDelivery = clock.nanos() + RETRY_DELAY.toNanos();
                 errorListener.accept(
-                        new IOException("handler failed: " + e.getMessage(), e), delay);
+                        new IOException("handler failed: " + e.getMessage(), e), RETRY_DELAY);
+            } catch (RuntimeException e) {
+                errorListener.accept(new IOException("unexpected error: " + e, e), POLL_INTERVAL);
             }
             String state = tracker.state();
             if (!isNew && !state.equals(saved)) {
-                save.accept(state);
                 saved = state;
+                try {
+                    save.accept(state);
+                } catch (RuntimeException e) {
+                    errorListener.accept(
+                            new IOException("failed to store state: " + e), POLL_INTERVAL);
+                }
             }
             sleeper.sleep(POLL_INTERVAL);
             summary = poll();
             now = clock.nanos();
+        }
+    }
+
+    /**
+     * Restores the tracker. If its state is unreadable, the current problems are reported again.
+     */
+    private ProblemTracker restore(@Nullable String saved, long now) {
+        try {
+            return new ProblemTracker(OUTAGE_DELAY, riskDelay, saved, now);
+        } catch (RuntimeException e) {
+            errorListener.accept(new IOException("failed to restore state: " + e), Duration.ZERO);
+            return new ProblemTracker(OUTAGE_DELAY, riskDelay, null, now);
         }
     }
 
@@ -197,10 +181,10 @@ public final class HealthWatch {
             HealthSummary summary = target.source().summary();
             hasPollFailed = false;
             return summary;
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException e) {
             checkInterrupted();
             if (!hasPollFailed) {
-                errorListener.accept(e, POLL_INTERVAL);
+                errorListener.accept(new IOException(e.getMessage()), POLL_INTERVAL);
             }
             hasPollFailed = true;
             String title = "The health of the cluster cannot be read";

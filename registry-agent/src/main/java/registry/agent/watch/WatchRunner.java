@@ -119,12 +119,17 @@ public final class WatchRunner implements AutoCloseable {
         String token = parameters.path("token").asText("");
         Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token);
         BiConsumer<IOException, Duration> errorListener =
-                (e, retry) ->
-                        log.error(
-                                "Watch errored: type={} error=\"{}\" retry={}s",
-                                definition.type(),
-                                e.getMessage(),
-                                retry.toSeconds());
+                (e, retry) -> {
+                    if (definition.type().equals(HealthWatch.TYPE)
+                            && e.getCause() instanceof RuntimeException) {
+                        setFailing(true);
+                    }
+                    log.error(
+                            "Watch errored: type={} error=\"{}\" retry={}s",
+                            definition.type(),
+                            e.getMessage(),
+                            retry.toSeconds());
+                };
         try (var client = RegistryClient.shortLived(agent, headers, tls)) {
             WatchHandler handler = handler(definition);
             if (definition.type().equals(HealthWatch.TYPE)) {

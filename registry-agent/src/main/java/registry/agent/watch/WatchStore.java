@@ -11,6 +11,7 @@ public interface WatchStore {
     /** Returns the stored state of a watch, or null if there is none. */
     @Nullable String seen(String watch);
 
+    /** Stores the state of a watch. It does not wait for a disk that hangs. */
     void saveSeen(String watch, String seen);
 
     /** Deletes the state of all watches except the given ones. */

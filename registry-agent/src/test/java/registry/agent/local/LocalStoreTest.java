@@ -1,6 +1,7 @@
 package registry.agent.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,6 +14,7 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
 import registry.agent.config.ServiceDefinition;
 import registry.api.json.Json;
+import registry.server.storage.HungStore;
 import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
@@ -56,6 +58,22 @@ class LocalStoreTest {
         LocalStore.Changes changes = store.changes();
         changes.putCheck(check);
         return changes.submit().toCompletableFuture().join();
+    }
+
+    @Test
+    void storesWatchStateWithoutWaitingForHungDisk(@TempDir Path other) throws Exception {
+        try (HungStore hung = HungStore.open(other)) {
+            var local = new LocalStore(hung);
+            try {
+                Thread watch = Thread.startVirtualThread(() -> local.saveSeen("w", "state"));
+                await().until(() -> !watch.isAlive());
+                assertThat(local.seen("w")).isNull();
+            } finally {
+                hung.resume();
+            }
+            local.flush();
+            assertThat(local.seen("w")).isEqualTo("state");
+        }
     }
 
     @Test

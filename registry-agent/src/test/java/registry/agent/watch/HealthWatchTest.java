@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -24,11 +25,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.WatchDefinition;
 import registry.agent.notification.HealthNotification;
+import registry.agent.notification.Inventory;
+import registry.api.HaproxyReport;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Cause;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
@@ -46,6 +50,27 @@ class HealthWatchTest {
     private boolean isReadable = true;
     private String saved = "[]";
     private int writes;
+    private Runnable fault = () -> {};
+
+    private final class FakeInventory implements Inventory {
+        @Override
+        public Optional<ServiceState> service(String name) {
+            fault.run();
+            var state =
+                    new ServiceState(name, State.HEALTHY, "", "", null, 1, 1, List.of(), List.of());
+            return Optional.of(state).filter(_ -> isRegistered);
+        }
+
+        @Override
+        public boolean hasNode(String name) {
+            return isRegistered;
+        }
+
+        @Override
+        public List<HaproxyReport> reports(String node) {
+            return List.of();
+        }
+    }
 
     /** Starts the watch from its saved state, and stops it after the given time. */
     private void run(int seconds, Problem... problems) {
@@ -56,6 +81,7 @@ class HealthWatchTest {
         Instant end = clock.now().plusSeconds(seconds);
         HealthWatch.Source source =
                 () -> {
+                    fault.run();
                     if (!isReadable) {
                         throw new IOException("no server is responding");
                     }
@@ -72,6 +98,7 @@ class HealthWatchTest {
                 };
         WatchHandler handler =
                 (_, payload) -> {
+                    fault.run();
                     if (handlerFails.getAsBoolean()) {
                         throw new IOException("exit status 1");
                     }
@@ -86,10 +113,7 @@ class HealthWatchTest {
                 };
         var watch =
                 new HealthWatch(
-                        new HealthWatch.Target(
-                                "dc1",
-                                source,
-                                symptom -> isRegistered && symptom.subject() != Subject.HAPROXY),
+                        new HealthWatch.Target("dc1", source, new FakeInventory()),
                         Duration.ofMinutes(5),
                         handler,
                         (_, _) -> {},
@@ -100,6 +124,7 @@ class HealthWatchTest {
     }
 
     private void save(String state) {
+        fault.run();
         saved = state;
         writes++;
     }
@@ -177,6 +202,50 @@ class HealthWatchTest {
         handlerFails = () -> clock.nanos() < Duration.ofSeconds(500).toNanos();
         run(1000, down("web").withAdvice(List.of(new Advice("Look", "ls"))));
         assertThat(texts()).containsExactly("[DOWN] web is down (dc1)\nLook: ls");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"20", "100", "333", "1000"})
+    void deliversPendingMessageSoonAfterHandlerReturns(int outageSeconds) {
+        handlerFails = () -> clock.nanos() < Duration.ofSeconds(outageSeconds).toNanos();
+        run(outageSeconds + 20, down("web"));
+        assertThat(texts()).containsExactly("[DOWN] web is down (dc1)");
+    }
+
+    /** The exceptions hit the queries, the handler and the store. */
+    @Test
+    void survivesUnexpectedExceptionsAndUnreadableState() {
+        var random = new Random(1);
+        fault =
+                () -> {
+                    if (random.nextInt(25) == 0) {
+                        throw new IllegalStateException("bug");
+                    }
+                };
+        saved = "[{\"Announced\": 7";
+        Instant start = clock.now();
+        runTimeline(
+                4000,
+                () ->
+                        Duration.between(start, clock.now()).toSeconds() % 200 < 60
+                                ? List.of(down("web"))
+                                : List.of());
+
+        assertThat(texts()).filteredOn(text -> text.contains("[DOWN] web")).hasSize(20);
+        assertThat(texts()).filteredOn(text -> text.contains("[RESOLVED] web")).hasSize(20);
+    }
+
+    @Test
+    void reportsProblemOfNewerServerWithItsSeverity() {
+        String json =
+                """
+                {"ID":"x","Kind":"fire","Subject":"rack","State":"melting","Title":"r1 is on fire","Detail":"SECRET",
+                 "Symptoms":[{"Subject":"rack","Name":"r1","Outage":true,"Timing":"soon"}]}
+                """;
+        run(60, Json.read(json.getBytes(UTF_8), Problem.class));
+        run(60);
+        assertThat(texts())
+                .containsExactly("[DOWN] r1 is on fire (dc1)", "[RESOLVED] r1 is on fire (dc1)");
     }
 
     @Test

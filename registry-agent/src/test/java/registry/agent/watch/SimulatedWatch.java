@@ -35,7 +35,7 @@ public final class SimulatedWatch {
                     }
                 };
         try {
-            var target = new HealthWatch.Target("dc1", leader::summary, _ -> true);
+            var target = new HealthWatch.Target("dc1", leader::summary, leader);
             new HealthWatch(target, Duration.ofMinutes(5), handler, (_, _) -> {}, clock, sleeper)
                     .run(saved, state -> saved = state);
         } catch (InterruptedException stopped) {

@@ -228,7 +228,7 @@ public final class HealthCommands {
                 : Json.mapper().createArrayNode();
     }
 
-    /** Dismisses a problem about a service, node or HAProxy that was removed on purpose. */
+    /** Dismisses a problem that the summary marks as dismissible. */
     public static void dismiss(Flags flags, Terminal terminal, AgentConnection agent) {
         String id = flags.argument();
         if (id.isEmpty()) {

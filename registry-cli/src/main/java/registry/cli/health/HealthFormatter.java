@@ -115,9 +115,11 @@ record HealthFormatter(ZonedDateTime now) {
         }
         if (problem.dismissible()) {
             String id = shellWord(problem.id());
-            lines.add(
-                    Line.indented(
-                            "If this is intended, dismiss the problem: registry dismiss " + id));
+            String condition =
+                    problem.kind() == Kind.REQUESTS_FAILING || problem.kind() == Kind.HAPROXY_ERROR
+                            ? "If this has been fixed"
+                            : "If this is intended";
+            lines.add(Line.indented(condition + ", dismiss the problem: registry dismiss " + id));
         }
         return lines;
     }
@@ -197,7 +199,12 @@ record HealthFormatter(ZonedDateTime now) {
         }
         if (backend.failedPercent() > 0) {
             int percent = backend.failedPercent();
-            parts.add((percent < 100 ? "at least " : "") + percent + "% of requests are failing");
+            parts.add(
+                    (percent < 100 ? "at least " : "")
+                            + percent
+                            + "% of requests "
+                            + (backend.lastFailureAt() == null ? "are" : "were")
+                            + " failing");
         }
         backend.failingServers().forEach(server -> parts.add(server + " is failing"));
         for (Difference difference : backend.differences()) {

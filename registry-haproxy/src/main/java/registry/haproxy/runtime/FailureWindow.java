@@ -88,8 +88,11 @@ public final class FailureWindow {
         }
         lastFailureAt = failures > 0 || lastFailureAt == null ? wallTime : lastFailureAt;
         long recentFailures = impact == Impact.NONE ? 0 : failures(latest(0, now));
-        haveFailuresPaused =
-                !isWorse && recentFailures < (haveFailuresPaused ? MIN_RESUMED_FAILURES : 1);
+        boolean wasPaused = haveFailuresPaused;
+        haveFailuresPaused = !isWorse && recentFailures < (wasPaused ? MIN_RESUMED_FAILURES : 1);
+        if (wasPaused && !haveFailuresPaused && !isWorse) {
+            since = wallTime.minusNanos(now - fromFirstFailure(latest(0, now)).getLast().nanos());
+        }
         List<Bucket> failing = fromFirstFailure(evidence);
         percent =
                 impact == Impact.NONE && failures(evidence) < MIN_REPORTED_FAILURES

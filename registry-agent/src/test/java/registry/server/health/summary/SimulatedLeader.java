@@ -2,13 +2,20 @@ package registry.server.health.summary;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import registry.agent.notification.Inventory;
+import registry.api.ApiException;
+import registry.api.HaproxyReport;
 import registry.api.HealthSummary;
+import registry.api.HealthSummary.ServiceState;
 import registry.common.task.Clock;
+import registry.server.catalog.CatalogTable;
 import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
+import registry.server.kv.KvTable;
 import registry.server.rpc.Proposer;
 import registry.server.state.Op;
 import registry.server.state.Schema;
@@ -16,7 +23,7 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 /** The real catalog, history and health summary of three servers, without Raft and gossip. */
-public final class SimulatedLeader implements Proposer {
+public final class SimulatedLeader implements Proposer, Inventory {
     private static final Schema SCHEMA = new Schema(Fsm.TABLES, Features.SUPPORTED_LEVEL);
 
     /** The nodes that gossip has marked as failed. The names of servers start with "server". */
@@ -64,6 +71,46 @@ public final class SimulatedLeader implements Proposer {
             return summary;
         }
         evaluatedInputs = inputs;
+        HealthEvaluator evaluator = evaluator("");
+        summary = evaluator.evaluate(List.of());
+        if (hasLeader) {
+            recorder.record(evaluator, now, clock.nanos());
+        } else {
+            recorder.reset();
+        }
+        return summary;
+    }
+
+    /** Dismisses a problem, and returns false if it does not exist or cannot be dismissed. */
+    public boolean dismiss(String id) {
+        HealthEvaluator evaluator = evaluator("");
+        try {
+            recorder.dismiss(id, evaluator, evaluator.evaluate(List.of()).problems(), clock.now());
+            return true;
+        } catch (ApiException rejected) {
+            return false;
+        }
+    }
+
+    @Override
+    public Optional<ServiceState> service(String name) {
+        return evaluator(name).evaluate(List.of()).serviceState(name);
+    }
+
+    @Override
+    public boolean hasNode(String name) {
+        return CatalogTable.node(state, name) != null;
+    }
+
+    @Override
+    public List<HaproxyReport> reports(String node) {
+        return KvTable.list(state, HaproxyReport.KV_PREFIX + node + "/").stream()
+                .flatMap(pair -> HaproxyReport.of(pair).stream())
+                .toList();
+    }
+
+    private HealthEvaluator evaluator(String service) {
+        Instant now = clock.now();
         var unavailable = new TreeMap<String, Servers.Absent>();
         failedNodes.stream()
                 .filter(name -> name.startsWith("server"))
@@ -72,17 +119,7 @@ public final class SimulatedLeader implements Proposer {
                                 name,
                                 new Servers.Absent(Servers.Absence.UNREACHABLE, Instant.EPOCH)));
         var servers = new Servers(hasLeader, 3, unavailable, new TreeSet<>());
-        var evaluator =
-                new HealthEvaluator(
-                        state,
-                        new Observations(now, servers, failedNodes, _ -> now, _ -> true),
-                        "");
-        summary = evaluator.evaluate(List.of());
-        if (hasLeader) {
-            recorder.record(evaluator, now, clock.nanos());
-        } else {
-            recorder.reset();
-        }
-        return summary;
+        return new HealthEvaluator(
+                state, new Observations(now, servers, failedNodes, _ -> now, _ -> true), service);
     }
 }

@@ -266,7 +266,19 @@ final class HealthEvaluator {
                         .withSince(health.since())
                         .withServices(List.of(health.name()))
                         .withCauses(health.causes())
+                        .withDismissible(
+                                kind.isDismissible()
+                                        || (kind == Kind.REQUESTS_FAILING
+                                                && haveFailuresPaused(health.name())))
                         .withSymptoms(service.symptoms()));
+    }
+
+    private boolean haveFailuresPaused(String service) {
+        return LoadBalancer.haveFailuresPaused(
+                balancers.routesTo(service).stream()
+                        .filter(LoadBalancers.Route::isInEffect)
+                        .map(LoadBalancers.Route::backend)
+                        .toList());
     }
 
     private boolean cannotConnectTo(String service) {
@@ -294,7 +306,7 @@ final class HealthEvaluator {
             for (Backend backend : unserved) {
                 String key = Keys.fold(backend.service());
                 if (!backend.isLocal()) {
-                    symptoms.add(balancer.symptom(backend.displayName(), backend.routed()));
+                    symptoms.add(balancer.symptom(backend, backend.routed()));
                 } else if (services.containsKey(key)
                         && balancers.routesTo(key).stream()
                                 .noneMatch(LoadBalancers.Route::isInEffect)) {

@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
+import registry.api.HealthSummary;
 import registry.server.catalog.HealthHistoryTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -31,12 +32,14 @@ final class HistoryIndex {
     private final Map<String, HealthChange> memberships = new HashMap<>();
     private final Map<String, HealthChange> presentStates = new HashMap<>();
     private final Map<String, HealthChange> losses = new HashMap<>();
+    private final Map<String, HealthChange> usables = new HashMap<>();
+    private final Map<String, HealthChange> failureDismissals = new HashMap<>();
 
     HistoryIndex(State state, Instant now) {
         Instant flapStart = now.minus(FLAP_WINDOW);
         for (HealthChange change : state.table(HealthHistoryTable.CHANGES).rows().values()) {
             switch (change.checkId()) {
-                case "" -> registrations.put(Keys.fold(change.serviceName()), change);
+                case "" -> addRegistration(change);
                 case HealthChange.SERVICE_STATE -> addState(change);
                 case HealthChange.LEADER_ELECTION -> elections.add(change);
                 default -> addCheckChange(change, flapStart);
@@ -49,10 +52,25 @@ final class HistoryIndex {
         flappingChanges.values().removeIf(each -> each.size() <= MAX_STABLE_CHANGES);
     }
 
+    private void addRegistration(HealthChange change) {
+        String service = Keys.fold(change.serviceName());
+        registrations.put(service, change);
+        if (change.to().isEmpty() && change.code() == null) {
+            usables.put(service, change);
+        }
+    }
+
     private void addState(HealthChange change) {
-        states.put(Keys.fold(change.serviceName()), change);
+        String service = Keys.fold(change.serviceName());
+        states.put(service, change);
         if (!change.to().isEmpty()) {
-            presentStates.put(Keys.fold(change.serviceName()), change);
+            presentStates.put(service, change);
+            if (!change.to().equals(HealthSummary.State.DOWN.jsonValue())) {
+                usables.put(service, change);
+            }
+        }
+        if (change.code() == HealthChange.Code.FAILURES_DISMISSED) {
+            failureDismissals.put(service, change);
         }
     }
 
@@ -105,6 +123,19 @@ final class HistoryIndex {
     /** Returns the latest removal of an instance, or change of a check that was not critical. */
     @Nullable HealthChange lastLoss(String service) {
         return losses.get(Keys.fold(service));
+    }
+
+    /** Returns the latest entry that shows that the service had a usable instance. */
+    @Nullable HealthChange lastUsable(String service) {
+        return usables.get(Keys.fold(service));
+    }
+
+    /**
+     * Returns whether the requests to a service that failed until this time have been dismissed.
+     */
+    boolean areFailuresDismissed(String service, Instant lastFailure) {
+        HealthChange dismissal = failureDismissals.get(Keys.fold(service));
+        return dismissal != null && !lastFailure.isAfter(dismissal.time());
     }
 
     /** Returns the latest registration or deregistration of each service. */

@@ -24,6 +24,7 @@ import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
+import registry.api.HealthSummary.Timing;
 import registry.api.KvPair;
 
 /**
@@ -159,7 +160,12 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     private Optional<Problem> remoteProblem(
             Kind kind, String topic, String predicate, List<Backend> backends) {
         return backendProblem(kind, severity(backends), predicate, backends, _ -> true)
-                .map(problem -> withTopic(problem, topic).withSymptoms(remoteSymptoms(backends)));
+                .map(problem ->
+                        withTopic(problem, topic)
+                                .withSymptoms(remoteSymptoms(backends))
+                                .withDismissible(
+                                        kind == Kind.HAPROXY_ERROR
+                                                && haveFailuresPaused(backends)));
     }
 
     /** Returns the controller's error, or else the changes that HAProxy has not applied. */
@@ -309,10 +315,13 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                 continue;
             }
             if (affectsClients(backend)) {
-                symptoms.add(symptom(backend.displayName(), true));
+                boolean isPast = !backend.isUnavailable() && backend.lastFailureAt() != null;
+                symptoms.add(
+                        symptom(backend, true)
+                                .withTiming(isPast ? Timing.PAST : Timing.CONTINUOUS));
             } else if (backend.hasRequestRisk()
                     || (backend.isUnavailable() && !backend.published())) {
-                symptoms.add(symptom(backend.displayName(), false));
+                symptoms.add(symptom(backend, false));
             }
         }
         return symptoms;
@@ -326,8 +335,17 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                 .toList();
     }
 
-    Symptom symptom(String part, boolean isOutage) {
-        return new Symptom(Subject.HAPROXY, node(), part, isOutage);
+    static boolean haveFailuresPaused(List<Backend> backends) {
+        return backends.stream()
+                .allMatch(each -> each.failedPercent() == 0 || each.lastFailureAt() != null);
+    }
+
+    Symptom symptom(Backend remote, boolean isOutage) {
+        return new Symptom(Subject.BACKEND, node(), remote.key(), isOutage, Timing.CONTINUOUS);
+    }
+
+    private Symptom symptom(String part, boolean isOutage) {
+        return new Symptom(Subject.HAPROXY, node(), part, isOutage, Timing.CONTINUOUS);
     }
 
     /** Returns empty if there are no backends. Each is named with its first relevant difference. */

@@ -3,6 +3,7 @@ package registry.server.health.summary;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -43,11 +44,20 @@ final class LoadBalancers {
             return balancer.status() != LoadBalancer.Status.STOPPED
                     && balancer.report().wasServing();
         }
+
+        boolean hasOnlyPastFailures() {
+            return backend.lastFailureAt() != null
+                    || balancer.status() == LoadBalancer.Status.SILENT;
+        }
     }
 
     private final List<LoadBalancer> all = new ArrayList<>();
     private final List<KvPair> expired = new ArrayList<>();
     private final Map<String, List<Route>> routes = new TreeMap<>();
+
+    /** The keys of the backends whose failed requests have been dismissed or have expired. */
+    private final Set<String> closedBackends = new HashSet<>();
+
     private final State state;
     private final HistoryIndex history;
     private final Observations observed;
@@ -57,7 +67,7 @@ final class LoadBalancers {
         this.history = history;
         this.observed = observed;
         for (KvPair pair : KvTable.list(state, HaproxyReport.KV_PREFIX)) {
-            HaproxyReport.of(pair).ifPresent(report -> add(pair, report));
+            HaproxyReport.of(pair).ifPresent(report -> add(pair, withoutClosedFailures(report)));
         }
         for (LoadBalancer balancer : all) {
             balancer.report().services().stream()
@@ -67,6 +77,23 @@ final class LoadBalancers {
                                             Keys.fold(backend.service()), _ -> new ArrayList<>())
                                     .add(new Route(balancer, backend)));
         }
+    }
+
+    private HaproxyReport withoutClosedFailures(HaproxyReport report) {
+        Instant expiry = observed.now().minus(ServiceEvaluator.DISAPPEARANCE_TTL);
+        List<Backend> backends = new ArrayList<>();
+        for (Backend backend : report.services()) {
+            Instant last = backend.lastFailureAt();
+            if (last != null
+                    && (last.isBefore(expiry)
+                            || history.areFailuresDismissed(backend.displayName(), last))) {
+                closedBackends.add(backend.key());
+                backends.add(backend.withoutFailures());
+            } else {
+                backends.add(backend);
+            }
+        }
+        return report.withServices(backends);
     }
 
     private void add(KvPair pair, HaproxyReport report) {
@@ -150,6 +177,22 @@ final class LoadBalancers {
 
     List<Route> routesTo(String service) {
         return routes.getOrDefault(Keys.fold(service), List.of());
+    }
+
+    /** Returns the value of {@link registry.api.HealthSummary.ServiceState#backends}. */
+    List<String> backendKeys(String service) {
+        return routesTo(service).stream()
+                .map(Route::backend)
+                .filter(each ->
+                        each.hasRequestRisk()
+                                || (isInUse(each) && !closedBackends.contains(each.key())))
+                .map(Backend::key)
+                .distinct()
+                .toList();
+    }
+
+    private static boolean isInUse(Backend backend) {
+        return backend.instances() > 0 || (backend.routed() && !backend.published());
     }
 
     /** Returns the backends of an HAProxy that no serving HAProxy has. */

@@ -12,6 +12,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -25,6 +26,7 @@ import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
+import registry.api.HealthSummary.Timing;
 import registry.server.catalog.CatalogTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -43,7 +45,9 @@ import registry.server.state.State;
  * </ol>
  */
 final class ServiceEvaluator {
-    /** How long a service or an HAProxy that has disappeared is reported as a problem. */
+    /**
+     * How long past failed requests, or a service or HAProxy that has disappeared, are a problem.
+     */
     static final Duration DISAPPEARANCE_TTL = Duration.ofDays(1);
 
     /**
@@ -123,7 +127,11 @@ final class ServiceEvaluator {
         boolean isDown = byChecks.state() == DOWN || verdict.kind() == Kind.INSTANCES_UNREACHABLE;
         Set<String> risks = new TreeSet<>(checks.failed());
         if (isNew && !risks.isEmpty()) {
-            risks.add("");
+            // A brief job can reuse its ID and stay new, because its state is never recorded.
+            if (isWithin(history.lastUsable(checks.name()), MAX_REDEPLOYMENT_GAP)) {
+                risks.clear();
+            }
+            risks.add(failureId(checks.name()));
         }
         // An unmonitored HAProxy is a risk of its own, and its servers may be long gone.
         current.stream()
@@ -131,6 +139,10 @@ final class ServiceEvaluator {
                 .flatMap(route -> route.backend().downServers().stream())
                 .filter(server -> !checks.unhealthy().contains(server))
                 .forEach(risks::add);
+        List<Symptom> symptoms = symptoms(checks.name(), isDown && !isNew, risks, current);
+        if (byChecks.state() == DOWN && !checks.failed().isEmpty()) {
+            failedAttempt(checks.name()).ifPresent(symptoms::add);
+        }
         return new Service(
                 describe(checks, verdict),
                 describe(checks, byChecks),
@@ -140,7 +152,26 @@ final class ServiceEvaluator {
                 checks.failures(),
                 "",
                 checks.unhealthy(),
-                symptoms(checks.name(), isDown && !isNew, risks, current));
+                symptoms);
+    }
+
+    /**
+     * Returns a risk that stays equal across instance IDs until the service is usable again. It
+     * waits for the history to record the failure, because only then is a recovery recorded.
+     */
+    private Optional<Symptom> failedAttempt(String service) {
+        if (recordedSince(service, DOWN) == null) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                Symptom.risk(Subject.SERVICE, Keys.fold(service), failureId(service))
+                        .withTiming(Timing.INTERMITTENT));
+    }
+
+    /** Returns a {@link Symptom#part} that changes whenever the service has been usable. */
+    private String failureId(String service) {
+        HealthChange usable = history.lastUsable(service);
+        return usable == null ? "start" : usable.id();
     }
 
     private static List<Symptom> symptoms(
@@ -150,8 +181,15 @@ final class ServiceEvaluator {
             List<LoadBalancers.Route> current) {
         String name = Keys.fold(service);
         List<Symptom> symptoms = new ArrayList<>();
-        if (isOutage || current.stream().anyMatch(route -> route.backend().hasRequestOutage())) {
-            symptoms.add(Symptom.outage(Subject.SERVICE, name));
+        List<LoadBalancers.Route> failing =
+                current.stream().filter(route -> route.backend().hasRequestOutage()).toList();
+        if (isOutage || !failing.isEmpty()) {
+            boolean isPast =
+                    !isOutage
+                            && failing.stream().allMatch(LoadBalancers.Route::hasOnlyPastFailures);
+            symptoms.add(
+                    Symptom.outage(Subject.SERVICE, name)
+                            .withTiming(isPast ? Timing.PAST : Timing.CONTINUOUS));
         }
         if (current.stream().anyMatch(route -> route.backend().hasRequestRisk())) {
             symptoms.add(Symptom.risk(Subject.SERVICE, name, "requests"));
@@ -196,7 +234,8 @@ final class ServiceEvaluator {
                 checks.failures().stream()
                         .limit(ServiceState.MAX_CAUSES)
                         .map(CheckEvaluator.Failure::cause)
-                        .toList());
+                        .toList(),
+                balancers.backendKeys(checks.name()));
     }
 
     private static Verdict byChecks(
@@ -331,7 +370,8 @@ final class ServiceEvaluator {
                         since,
                         0,
                         0,
-                        List.of());
+                        List.of(),
+                        balancers.backendKeys(name));
         boolean isNew = health == DOWN && isNew(name, !leftWithNode);
         return new Service(
                 absent,
@@ -342,7 +382,7 @@ final class ServiceEvaluator {
                 List.of(),
                 departedNode,
                 Set.of(),
-                symptoms(name, health == DOWN && !isNew, List.of(""), routes));
+                symptoms(name, health == DOWN && !isNew, List.of(failureId(name)), routes));
     }
 
     /** Returns whether the history says that the current disappearance was dismissed or expired. */

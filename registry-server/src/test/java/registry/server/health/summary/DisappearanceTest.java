@@ -43,6 +43,7 @@ class DisappearanceTest {
     private Duration elapsed = Duration.ZERO;
 
     private Duration renewalAge = Duration.ZERO;
+    private String session;
 
     @Test
     void serviceThatLeavesWithItsNodeIsDownUntilItReturns() {
@@ -167,6 +168,64 @@ class DisappearanceTest {
 
         recorder.record(evaluator(), now(), 2 * SECOND_NANOS);
         assertThat(evaluator().history().states()).hasSize(201);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "service:web, null, 0",
+        "service:web, null, 3600",
+        "haproxy:lb:requests, '\"dc2\"', 0"
+    })
+    void pastFailuresStayDismissedUntilAnotherRequestFails(
+            String id, String datacenter, int clockSkewSeconds) {
+        register("a", "web", "passing");
+        publishFailures(datacenter, null);
+        assertThatThrownBy(() -> dismiss(id)).hasMessageContaining("cannot be dismissed");
+
+        for (int round = 1; round <= 2; round++) {
+            Instant lastFailure = now().plusSeconds(clockSkewSeconds + round);
+            publishFailures(datacenter, lastFailure);
+            record();
+            assertThat(summary().problems()).map(Problem::id).containsExactly(id);
+            dismiss(id);
+            record();
+            assertThat(problems()).isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"23, 1", "25, 0"})
+    void pastFailuresExpireAfterADay(int hours, int problems) {
+        register("a", "web", "passing");
+        publishFailures("null", now().minus(Duration.ofHours(hours)));
+        assertThat(problems()).hasSize(problems);
+    }
+
+    private void publishFailures(String datacenter, Instant lastFailure) {
+        setNode("lb", "passing");
+        if (session == null) {
+            session =
+                    test.createSession(
+                            new Session("", "", "lb", 0, "release", "", List.of(), null, 0, 0));
+        }
+        String report =
+                """
+                {"node":"lb","inSync":true,"services":[{"key":"web","service":"web","datacenter":%s,"up":1,
+                 "failedPercent":100,"failureImpact":"outage","lastFailureAt":%s}]}
+                """
+                        .formatted(
+                                datacenter,
+                                lastFailure == null
+                                        ? null
+                                        : "\"" + Json.format(lastFailure) + "\"");
+        test.kv(
+                new KvWrite(
+                        KvWrite.Verb.LOCK,
+                        "registry-haproxy/lb/x",
+                        report.getBytes(UTF_8),
+                        0,
+                        0,
+                        session));
     }
 
     @Test
