@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.time.Duration;
-import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -84,14 +83,8 @@ record GoValue(String path, JsonNode json) {
     }
 
     private byte[] bytes(String encoded) {
-        String text = encoded.replace("\r", "").replace("\n", "");
         try {
-            byte[] bytes = Base64.getDecoder().decode(text);
-            if (text.length() % 4 != 0) {
-                throw RequestBodyDecoder.decodeError(
-                        path + " is not valid base64: missing padding");
-            }
-            return bytes;
+            return GoBase64.decode(encoded);
         } catch (IllegalArgumentException e) {
             throw RequestBodyDecoder.decodeError(path + " is not valid base64: " + e.getMessage());
         }

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -208,16 +207,24 @@ public final class AuthMethodCommands {
     private static ObjectNode methodBody(ObjectNode body, Flags flags, Terminal terminal)
             throws IOException {
         setFields(body, flags, METHOD_FIELDS);
-        if (flags.isGiven("config")) {
-            try {
-                body.set("Config", Json.tree(terminal.data(flags.get("config"))));
-            } catch (UncheckedIOException e) {
-                throw new CommandException(
-                        "The configuration given with -config is not valid JSON: "
-                                + e.getMessage());
-            }
+        if (!flags.get("config").isEmpty()) {
+            body.set("Config", config(terminal.data(flags.get("config"))));
         }
         return body;
+    }
+
+    private static JsonNode config(byte[] json) {
+        JsonNode config;
+        try {
+            config = Json.document(json);
+        } catch (IllegalArgumentException e) {
+            throw new CommandException(
+                    "The configuration given with -config is not valid JSON: " + e.getMessage());
+        }
+        if (!config.isObject() && !config.isNull()) {
+            throw new CommandException("The configuration given with -config is not a JSON object");
+        }
+        return config;
     }
 
     private static ObjectNode ruleBody(ObjectNode body, Flags flags) {

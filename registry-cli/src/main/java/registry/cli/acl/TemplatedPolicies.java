@@ -3,7 +3,6 @@ package registry.cli.acl;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -136,9 +135,9 @@ public final class TemplatedPolicies {
         try {
             root =
                     text.stripLeading().startsWith("{")
-                            ? Json.tree(text.getBytes(StandardCharsets.UTF_8))
+                            ? Json.document(text.getBytes(StandardCharsets.UTF_8))
                             : HclParser.parse(text);
-        } catch (HclParser.SyntaxException | UncheckedIOException e) {
+        } catch (HclParser.SyntaxException | IllegalArgumentException e) {
             throw new CommandException("Failed to parse %s: %s".formatted(file, e.getMessage()));
         }
         List<ObjectNode> policies =
@@ -146,7 +145,7 @@ public final class TemplatedPolicies {
                         .flatMap(JsonNode::propertyStream)
                         .flatMap(block ->
                                 oneOrMore(block.getValue())
-                                        .map(each -> policy(block.getKey(), name(each))))
+                                        .map(each -> policy(block.getKey(), name(each, file))))
                         .toList();
         if (policies.isEmpty()) {
             throw new CommandException(
@@ -160,8 +159,14 @@ public final class TemplatedPolicies {
         return value.isArray() ? value.valueStream() : Stream.of(value);
     }
 
-    private static String name(JsonNode variables) {
-        return variables.path(variables.has("name") ? "name" : "Name").asText();
+    private static String name(JsonNode variables, String file) {
+        JsonNode name = variables.path(variables.has("name") ? "name" : "Name");
+        if (!(variables.isObject() || variables.isNull()) || name.isContainerNode()) {
+            throw new CommandException(
+                    "Failed to parse %s: the variables are %s, expected { Name = \"NAME\" }"
+                            .formatted(file, variables));
+        }
+        return name.asText("");
     }
 
     private static ObjectNode policy(String template, String name) {

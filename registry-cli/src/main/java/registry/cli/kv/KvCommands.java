@@ -1,8 +1,6 @@
 package registry.cli.kv;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,10 +11,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import registry.api.compat.GoBase64;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -119,7 +117,7 @@ public final class KvCommands {
         byte[] data = arguments.size() == 2 ? terminal.data(arguments.get(1)) : new byte[0];
         if (flags.isOn("base64")) {
             try {
-                data = Base64.getMimeDecoder().decode(data);
+                data = GoBase64.decode(new String(data, StandardCharsets.ISO_8859_1));
             } catch (IllegalArgumentException e) {
                 throw new CommandException("Error! Cannot base 64 decode data: " + e.getMessage());
             }
@@ -211,18 +209,22 @@ public final class KvCommands {
             throw new CommandException("Error! Missing DATA argument");
         }
         String argument = flags.argument();
-        if (!argument.equals("-")) {
+        boolean isStdin = argument.equals("-");
+        boolean isPipe =
+                argument.startsWith("@") && !Files.isRegularFile(Path.of(argument.substring(1)));
+        if (!isStdin && !isPipe) {
             importEntries(flags, terminal, agent, () -> Terminal.open(argument));
             return;
         }
-        // Copy standard input to a file, because the import reads the data twice and the data may
-        // not fit in memory.
+        // Copy a stream to a file, because the import reads the data twice and the data may not fit
+        // in memory.
         Path copy = Files.createTempFile("registry-import-", ".json");
         try {
             // Do not use Files.copy, which would recreate the file without its owner-only
             // permissions.
-            try (OutputStream out = Files.newOutputStream(copy)) {
-                terminal.in().transferTo(out);
+            try (InputStream in = isStdin ? terminal.in() : Terminal.open(argument);
+                    OutputStream out = Files.newOutputStream(copy)) {
+                in.transferTo(out);
             }
             importEntries(flags, terminal, agent, () -> Files.newInputStream(copy));
         } finally {
@@ -247,62 +249,30 @@ public final class KvCommands {
         try (var _ =
                 Progress.startIfOutputRedirected(
                         terminal, () -> "Imported " + imported + " of " + total + " keys")) {
-            readEntries(
-                    source,
-                    entry -> {
-                        decodeValue(entry);
-                        total.incrementAndGet();
-                    });
-            readEntries(
-                    source,
-                    entry -> {
-                        importEntry(flags, terminal, agent, entry);
-                        imported.incrementAndGet();
-                    });
-        }
-    }
-
-    private static void readEntries(Source source, Consumer<JsonNode> consumer) throws IOException {
-        try (InputStream in = source.open();
-                MappingIterator<JsonNode> entries =
-                        Json.mapper().readerFor(JsonNode.class).readValues(in)) {
-            while (entries.hasNextValue()) {
-                consumer.accept(entries.nextValue());
+            String prefix = withTrailingSlash(key(flags.get("prefix")));
+            try (InputStream in = source.open()) {
+                KvImportReader.read(in, prefix, _ -> total.incrementAndGet());
             }
-        } catch (JsonProcessingException e) {
-            throw new CommandException("Cannot unmarshal data: " + e.getMessage());
-        }
-    }
-
-    private static byte[] decodeValue(JsonNode entry) {
-        try {
-            return Base64.getDecoder().decode(field(entry, "value"));
-        } catch (IllegalArgumentException e) {
-            throw new CommandException("Error base 64 decoding value: " + e.getMessage());
+            try (InputStream in = source.open()) {
+                KvImportReader.read(
+                        in,
+                        prefix,
+                        entry -> {
+                            importEntry(terminal, agent, entry);
+                            imported.incrementAndGet();
+                        });
+            }
         }
     }
 
     private static void importEntry(
-            Flags flags, Terminal terminal, AgentConnection agent, JsonNode entry) {
-        String key = withTrailingSlash(key(flags.get("prefix"))) + key(field(entry, "key"));
-        String number = field(entry, "flags");
-        var urlQuery = new UrlQuery().addIf(!Set.of("", "0").contains(number), "flags", number);
-        String errorPrefix = "Error! Failed writing data for key " + key;
-        agent.call(errorPrefix, "PUT", path(key), urlQuery, decodeValue(entry));
-        terminal.println("Imported: " + key);
-    }
-
-    /**
-     * Returns a field of an entry, or "" if it is missing. The name is case-insensitive so that
-     * both the output of {@code kv export} and the response of {@code /v1/kv/?recurse} can be
-     * imported.
-     */
-    private static String field(JsonNode entry, String name) {
-        return entry.propertyStream()
-                .filter(member -> member.getKey().equalsIgnoreCase(name))
-                .map(member -> member.getValue().asText(""))
-                .findFirst()
-                .orElse("");
+            Terminal terminal, AgentConnection agent, KvImportReader.Entry entry) {
+        var urlQuery =
+                new UrlQuery()
+                        .addIf(entry.flags() != 0, "flags", Long.toUnsignedString(entry.flags()));
+        String errorPrefix = "Error! Failed writing data for key " + entry.key();
+        agent.call(errorPrefix, "PUT", path(entry.key()), urlQuery, entry.value());
+        terminal.println("Imported: " + entry.key());
     }
 
     /**

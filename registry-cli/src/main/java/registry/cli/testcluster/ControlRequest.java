@@ -22,8 +22,8 @@ final class ControlRequest {
     ControlRequest(LocalCluster cluster, byte[] json, Set<String> fields) {
         this.cluster = cluster;
         try {
-            body = json.length == 0 ? Json.mapper().createObjectNode() : Json.tree(json);
-        } catch (RuntimeException e) {
+            body = json.length == 0 ? Json.mapper().createObjectNode() : Json.document(json);
+        } catch (IllegalArgumentException e) {
             throw invalid("the request body is not valid JSON: " + e.getMessage());
         }
         if (!body.isObject()) {
