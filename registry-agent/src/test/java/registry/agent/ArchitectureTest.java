@@ -17,7 +17,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
 import registry.common.acl.Authorizer;
 import registry.server.ServerRoutes;
-import registry.server.autopilot.RaftConfiguration;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.rpc.ServerRoute;
@@ -44,7 +43,6 @@ class ArchitectureTest {
                     ServerRoutes.class,
                     ServerConfig.class,
                     AclConfig.class,
-                    RaftConfiguration.class,
                     RestoreUploader.class,
                     SnapshotArchive.class);
 

@@ -1,5 +1,7 @@
 package registry.cli;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -8,6 +10,9 @@ import java.util.Map;
 import java.util.stream.Stream;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
+import registry.api.Member;
+import registry.api.Node;
+import registry.api.NodeService;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.kv.KvCommands;
@@ -136,7 +141,7 @@ final class CompletionCommand {
             case "services list" -> serviceNames();
             case "why" -> Stream.concat(serviceNames(), nodeNames());
             case "dismiss" -> dismissibleProblemIds();
-            case "force-leave" -> fieldValues("/v1/agent/members", "Name");
+            case "force-leave" -> elements("/v1/agent/members", Member.class).map(Member::name);
             case "kv get", "kv put", "kv delete", "kv export", "lock" -> keys(prefix);
             default -> Stream.empty();
         };
@@ -149,7 +154,7 @@ final class CompletionCommand {
     }
 
     private Stream<String> nodeNames() {
-        return fieldValues("/v1/catalog/nodes", "Node");
+        return elements("/v1/catalog/nodes", Node.class).map(Node::node);
     }
 
     private Stream<String> dismissibleProblemIds() {
@@ -163,11 +168,11 @@ final class CompletionCommand {
     }
 
     private Stream<String> localServiceIds() {
-        return fieldValues("/v1/agent/services", "ID");
+        return elements("/v1/agent/services", NodeService.class).map(NodeService::id);
     }
 
-    private Stream<String> fieldValues(String path, String field) {
-        return query(path, new UrlQuery()).valueStream().map(entry -> entry.path(field).asText());
+    private <T> Stream<T> elements(String path, Class<T> type) {
+        return query(path, new UrlQuery()).valueStream().map(entry -> decode(entry, type));
     }
 
     /**

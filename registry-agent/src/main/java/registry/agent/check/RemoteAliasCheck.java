@@ -1,6 +1,5 @@
 package registry.agent.check;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -8,7 +7,9 @@ import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import registry.api.ApiException;
+import registry.api.CatalogNodeServices;
 import registry.api.HealthCheck;
+import registry.api.NodeService;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.RpcRoute;
@@ -75,12 +76,9 @@ final class RemoteAliasCheck implements Check {
     }
 
     private static boolean isRegistered(byte[] nodeServices, String service) {
-        for (JsonNode candidate : Json.tree(nodeServices).path("Services")) {
-            if (candidate.path("ID").asText().equalsIgnoreCase(service)) {
-                return true;
-            }
-        }
-        return false;
+        List<NodeService> services = Json.read(nodeServices, CatalogNodeServices.class).services();
+        return services != null
+                && services.stream().anyMatch(each -> each.id().equalsIgnoreCase(service));
     }
 
     private static <T> T read(ApiResponse reply, Function<byte[], T> parser)

@@ -19,6 +19,7 @@ import registry.agent.rpc.DatacenterFailoverClient;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
+import registry.api.NodeInfo;
 import registry.api.PreparedQuery;
 import registry.api.ServiceEntry;
 import registry.api.duration.GoDuration;
@@ -252,7 +253,9 @@ final class DnsCatalogCache {
     boolean hasQueryBelow(String labels) {
         ApiResponse reply = read(QueryEndpoint.LIST, "");
         var names = new ArrayList<String>();
-        Json.tree(reply.body()).forEach(query -> names.add(query.path("Name").asText()));
+        for (PreparedQuery query : Json.read(reply.body(), PreparedQuery[].class)) {
+            names.add(query.name());
+        }
         return isSuffix(labels, names);
     }
 
@@ -297,13 +300,9 @@ final class DnsCatalogCache {
                 long startNanos = System.nanoTime();
                 ApiResponse nodes = read(UiEndpoint.NODES, "");
                 var names = new HashMap<String, String>();
-                for (JsonNode node : Json.tree(nodes.body())) {
-                    for (JsonNode service : node.path("Services")) {
-                        put(
-                                names,
-                                service.path("Address").asText(),
-                                service.path("Service").asText());
-                    }
+                for (NodeInfo node : Json.read(nodes.body(), NodeInfo[].class)) {
+                    node.services()
+                            .forEach(service -> put(names, service.address(), service.service()));
                 }
                 addresses = names;
                 addressesReadNanos = startNanos;

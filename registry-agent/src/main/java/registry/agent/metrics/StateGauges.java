@@ -1,8 +1,8 @@
 package registry.agent.metrics;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import registry.api.ApiException;
+import registry.api.AutopilotState;
 import registry.api.HealthSummary;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
@@ -20,8 +20,7 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
     private static final ServerRequest COUNTS =
             ServerRequest.of(UiEndpoint.COUNTS).with(Consistency.STALE);
 
-    private static final ServerRequest SERVERS =
-            ServerRequest.of(OperatorEndpoint.AUTOPILOT_HEALTH);
+    private static final ServerRequest SERVERS = ServerRequest.of(OperatorEndpoint.AUTOPILOT_STATE);
 
     private static final ServerRequest SUMMARY = ServerRequest.of(HealthSummaryEndpoint.SUMMARY);
 
@@ -32,15 +31,15 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
     @Override
     public void read(Sink sink) {
         try {
-            JsonNode counts = Json.tree(server.call(COUNTS).body());
+            var counts = Json.read(server.call(COUNTS).body(), UiEndpoint.Counts.class);
             var labels = new String[] {"datacenter", datacenter};
-            sink.put("state.kv_entries", counts.path("KvEntries").asDouble(), labels);
-            sink.put("state.nodes", counts.path("Nodes").asDouble(), labels);
-            sink.put("state.service_instances", counts.path("ServiceInstances").asDouble(), labels);
-            sink.put("state.services", counts.path("Services").asDouble(), labels);
-            JsonNode health = Json.tree(server.call(SERVERS).body());
-            sink.put("autopilot.healthy", health.path("Healthy").asBoolean() ? 1 : 0);
-            sink.put("autopilot.failure_tolerance", health.path("FailureTolerance").asInt());
+            sink.put("state.kv_entries", counts.kvEntries(), labels);
+            sink.put("state.nodes", counts.nodes(), labels);
+            sink.put("state.service_instances", counts.serviceInstances(), labels);
+            sink.put("state.services", counts.services(), labels);
+            var health = Json.read(server.call(SERVERS).body(), AutopilotState.class);
+            sink.put("autopilot.healthy", health.healthy() ? 1 : 0);
+            sink.put("autopilot.failure_tolerance", health.failureTolerance());
             readHealth(sink);
         } catch (ApiException notTheLeader) {
             return;

@@ -1,10 +1,16 @@
 package registry.cli.acl;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import registry.api.AclDenial;
+import registry.api.AclPolicy;
+import registry.api.AclReplication;
+import registry.api.AclTokenExpansion;
 import registry.api.ErrorTexts;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
@@ -108,22 +114,23 @@ public final class AclCommands {
         agent.show(
                 "Failed to retrieve ACL denials",
                 "/v1/acl/denials",
+                AclDenial[].class,
                 all -> {
-                    if (all.isEmpty()) {
+                    if (all.length == 0) {
                         terminal.printError(
                                 "No ACL denials are recorded on this agent or on the current "
                                         + "leader. Denials are not kept across restarts.");
                         return;
                     }
                     var table = new TextTable(2).row("Count", "Last", "AccessorID", "Rule");
-                    for (JsonNode denial : all) {
-                        String accessor = denial.path("AccessorID").asText();
+                    for (AclDenial denial : all) {
+                        String accessor = denial.accessorId();
                         boolean anonymous = accessor.equals(AclKind.WELL_KNOWN.get("anonymous"));
                         table.row(
-                                denial.path("Count").asText(),
-                                denial.path("SecondsAgo").asText() + "s ago",
+                                Long.toString(denial.count()),
+                                denial.secondsAgo() + "s ago",
                                 anonymous ? "anonymous" : accessor,
-                                denial.path("Rule").asText());
+                                denial.rule());
                     }
                     terminal.println(table.text());
                 });
@@ -138,30 +145,31 @@ public final class AclCommands {
                     "Replication will resume from the current state of the source datacenter.");
             return;
         }
-        JsonNode status = agent.getJson(errorPrefix, path);
+        JsonNode response = agent.getJson(errorPrefix, path);
         if (flags.isJson()) {
-            terminal.printJson(status);
+            terminal.printJson(response);
             return;
         }
-        String source = status.path("SourceDatacenter").asText();
+        AclReplication status = decode(response, AclReplication.class);
+        String source = status.sourceDatacenter();
         if (source.isEmpty()) {
             terminal.println("ACL replication is not enabled in this datacenter.");
             return;
         }
-        boolean hasSynced = !status.path("LastSuccess").asText().startsWith("0001");
-        long age = status.path("SecondsAgo").asLong();
+        boolean hasSynced = !AclReplication.NEVER.equals(status.lastSuccess());
+        long age = status.secondsAgo();
         terminal.println(
                 (hasSynced
                                 ? "Replicating from %s. The last successful sync was %d s ago."
                                 : "No successful sync from %s since the leader was elected %d s ago. The "
                                         + "age of the replicated data is unknown.")
                         .formatted(source, age));
-        String error = status.path("LastErrorMessage").asText();
+        String error = status.lastErrorMessage();
         if (!error.isEmpty()) {
             terminal.println("Last error: " + error);
         }
-        for (JsonNode conflict : status.path("Conflicts")) {
-            terminal.println("Not replicated: " + conflict.asText());
+        for (String conflict : status.conflicts()) {
+            terminal.println("Not replicated: " + conflict);
         }
     }
 
@@ -180,20 +188,22 @@ public final class AclCommands {
                         ? "Error reading the token given by -id or -accessor-id"
                         : "Error reading the current token";
         String id = hasTokenId ? AclKind.TOKEN.resolveId(flags, agent, errorPrefix) : "self";
-        JsonNode token =
-                agent.getJson(
-                        errorPrefix, AclKind.TOKEN.path(id), new UrlQuery().add("expanded", ""));
+        var query = new UrlQuery().add("expanded", "");
+        var token =
+                decode(
+                        agent.getJson(errorPrefix, AclKind.TOKEN.path(id), query),
+                        AclTokenExpansion.class);
         var all = new ArrayList<Rule>();
-        for (JsonNode policy : token.path("ExpandedPolicies")) {
-            all.addAll(Rule.parse(policy.path("Rules").asText()));
+        for (AclPolicy policy : token.expandedPolicies()) {
+            all.addAll(Rule.parse(policy.rules()));
         }
-        boolean allowsByDefault = token.path("AgentACLDefaultPolicy").asText().equals("allow");
+        boolean allowsByDefault = token.defaultPolicy().equals("allow");
         CompiledPolicy rules = CompiledPolicy.of(all, allowsByDefault);
         Rule deciding = rules.decidingRule(permission);
         String policyName = null;
-        for (JsonNode policy : token.path("ExpandedPolicies")) {
-            if (Rule.parse(policy.path("Rules").asText()).contains(deciding)) {
-                policyName = policy.path("Name").asText();
+        for (AclPolicy policy : token.expandedPolicies()) {
+            if (Rule.parse(policy.rules()).contains(deciding)) {
+                policyName = policy.name();
             }
         }
         boolean isAllowed = rules.allows(permission);

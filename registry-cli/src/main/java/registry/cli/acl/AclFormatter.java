@@ -1,21 +1,25 @@
 package registry.cli.acl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import registry.api.AclGrants;
+import registry.api.AclGrants.Link;
+import registry.api.AclGrants.TemplatedPolicy;
+import registry.api.AclGrants.Variables;
+import registry.api.AclObject;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.AclTokenExpansion;
 
 /** Formats tokens, policies and roles as the Consul CLI does. */
 final class AclFormatter {
     private static final String INDENT = "   ";
-    private static final List<String> GRANTS =
-            List.of(
-                    "Policies",
-                    "Roles",
-                    "Service Identities",
-                    "Node Identities",
-                    "Templated Policies");
 
     private AclFormatter() {}
 
@@ -27,39 +31,40 @@ final class AclFormatter {
         return (label + ":").concat(" ".repeat(width - label.length() - 1)) + value;
     }
 
-    static String token(JsonNode token, boolean meta) {
+    static String token(AclToken token, boolean meta) {
         var lines = new ArrayList<String>();
-        lines.add(line(18, "AccessorID", token.path("AccessorID").asText()));
-        if (token.has("SecretID")) {
-            lines.add(line(18, "SecretID", token.path("SecretID").asText()));
+        lines.add(line(18, "AccessorID", token.accessorId()));
+        if (!token.secretId().isEmpty()) {
+            lines.add(line(18, "SecretID", token.secretId()));
         }
-        lines.add(line(18, "Description", token.path("Description").asText()));
-        lines.add(line(18, "Local", token.path("Local").asText()));
-        if (token.has("AuthMethod")) {
-            lines.add(line(18, "Auth Method", token.path("AuthMethod").asText()));
+        lines.add(line(18, "Description", token.description()));
+        lines.add(line(18, "Local", String.valueOf(token.local())));
+        if (!token.authMethod().isEmpty()) {
+            lines.add(line(18, "Auth Method", token.authMethod()));
         }
-        lines.add(line(18, "Create Time", time(token.path("CreateTime").asText())));
-        if (token.has("ExpirationTime")) {
-            lines.add(line(18, "Expiration Time", time(token.path("ExpirationTime").asText())));
+        lines.add(line(18, "Create Time", time(token.createTime())));
+        if (!token.expirationTime().isEmpty()) {
+            lines.add(line(18, "Expiration Time", time(token.expirationTime())));
         }
         addMeta(lines, 18, token, meta);
-        addGrants(lines, token);
-        if (token.has("ExpandedPolicies")) {
-            addExpandedPolicies(lines, token);
-        }
+        addGrants(lines, token.grants(), token.roles());
         return String.join("\n", lines);
     }
 
-    private static void addExpandedPolicies(List<String> lines, JsonNode token) {
-        lines.add("Effective Policies:");
-        for (JsonNode policy : token.path("ExpandedPolicies")) {
-            lines.add(INDENT + "Policy Name: " + policy.path("Name").asText());
-            policy.path("Rules")
-                    .asText()
-                    .lines()
-                    .forEach(rule -> lines.add(INDENT + INDENT + rule));
+    /** Formats the lines that follow a token. There are none unless the token was expanded. */
+    static String expansion(AclTokenExpansion expansion) {
+        var text = new StringBuilder();
+        if (!expansion.defaultPolicy().isEmpty()) {
+            text.append("\nEffective Policies:");
+            for (AclPolicy policy : expansion.expandedPolicies()) {
+                text.append("\n" + INDENT + "Policy Name: ").append(policy.name());
+                policy.rules()
+                        .lines()
+                        .forEach(rule -> text.append("\n" + INDENT + INDENT).append(rule));
+            }
+            text.append("\nDefault Policy: ").append(expansion.defaultPolicy());
         }
-        lines.add("Default Policy: " + token.path("AgentACLDefaultPolicy").asText());
+        return text.toString();
     }
 
     /** Converts an RFC 3339 time in UTC to Go's default time format, without fractional seconds. */
@@ -67,80 +72,91 @@ final class AclFormatter {
         return text.replaceFirst("T([0-9:]+).*", " $1 +0000 UTC");
     }
 
-    private static void addMeta(List<String> lines, int width, JsonNode object, boolean meta) {
+    private static void addMeta(List<String> lines, int width, AclObject<?> object, boolean meta) {
         if (meta) {
-            byte[] hash = Base64.getDecoder().decode(object.path("Hash").asText());
+            byte[] hash = Base64.getDecoder().decode(object.hash());
             lines.add(line(width, "Hash", HexFormat.of().formatHex(hash)));
-            lines.add(line(width, "Create Index", object.path("CreateIndex").asText()));
-            lines.add(line(width, "Modify Index", object.path("ModifyIndex").asText()));
+            lines.add(line(width, "Create Index", Long.toString(object.createIndex())));
+            lines.add(line(width, "Modify Index", Long.toString(object.modifyIndex())));
         }
     }
 
-    private static void addGrants(List<String> lines, JsonNode object) {
-        for (String label : GRANTS) {
-            JsonNode grants = object.path(label.replace(" ", ""));
-            if (!grants.isEmpty()) {
-                lines.add(label + ":");
-                grants.forEach(each -> lines.add(INDENT + grant(each)));
-            }
+    private static void addGrants(List<String> lines, AclGrants grants, List<Link> roles) {
+        addSection(lines, "Policies", grants.policies(), AclFormatter::link);
+        addSection(lines, "Roles", roles, AclFormatter::link);
+        addSection(
+                lines,
+                "Service Identities",
+                grants.serviceIdentities(),
+                each ->
+                        "%s (Datacenters: %s)"
+                                .formatted(each.serviceName(), listOrAll(each.datacenters())));
+        addSection(
+                lines,
+                "Node Identities",
+                grants.nodeIdentities(),
+                each -> "%s (Datacenter: %s)".formatted(each.nodeName(), each.datacenter()));
+        addSection(
+                lines,
+                "Templated Policies",
+                grants.templatedPolicies(),
+                AclFormatter::templatedPolicy);
+    }
+
+    private static <T> void addSection(
+            List<String> lines, String label, List<T> entries, Function<T, String> formatter) {
+        if (!entries.isEmpty()) {
+            lines.add(label + ":");
+            entries.forEach(each -> lines.add(INDENT + formatter.apply(each)));
         }
     }
 
-    private static String grant(JsonNode grant) {
-        if (grant.has("ServiceName")) {
-            String datacenters = join(grant.path("Datacenters"), "all");
-            return grant.path("ServiceName").asText() + " (Datacenters: " + datacenters + ")";
-        }
-        if (grant.has("NodeName")) {
-            String datacenter = grant.path("Datacenter").asText();
-            return grant.path("NodeName").asText() + " (Datacenter: " + datacenter + ")";
-        }
-        if (grant.has("TemplateName")) {
-            String name = grant.at("/TemplateVariables/Name").asText();
-            String next = "\n" + INDENT + INDENT;
-            return grant.path("TemplateName").asText()
-                    + (name.isEmpty() ? "" : next + "Name: " + name)
-                    + next
-                    + "Datacenters: "
-                    + join(grant.path("Datacenters"), "all");
-        }
-        return grant.path("ID").asText() + " - " + grant.path("Name").asText();
+    private static String link(Link link) {
+        return link.id() + " - " + link.name();
     }
 
-    private static String join(JsonNode list, String ifEmpty) {
-        var texts = new ArrayList<String>();
-        list.forEach(each -> texts.add(each.asText()));
-        return texts.isEmpty() ? ifEmpty : String.join(", ", texts);
-    }
-
-    /** Formats a single policy or role. The output for a policy includes its rules. */
-    static String policyOrRole(JsonNode object, boolean meta) {
-        List<String> lines = lines(object, meta);
-        lines.add(1, line(14, "Name", object.path("Name").asText()));
-        if (object.has("Rules")) {
-            lines.add("Rules:");
-            lines.add(object.path("Rules").asText());
+    private static String templatedPolicy(TemplatedPolicy policy) {
+        var lines = new ArrayList<>(List.of(policy.templateName()));
+        Variables variables = policy.templateVariables();
+        if (variables != null && !variables.name().isEmpty()) {
+            lines.add("Name: " + variables.name());
         }
-        return String.join("\n", lines);
+        lines.add("Datacenters: " + listOrAll(policy.datacenters()));
+        return String.join("\n" + INDENT + INDENT, lines);
     }
 
-    /** Formats a policy or role as a list entry: its name, followed by its indented fields. */
-    static String listEntry(JsonNode object, boolean meta) {
-        return object.path("Name").asText()
-                + ":\n"
-                + INDENT
-                + String.join("\n" + INDENT, lines(object, meta));
+    private static String listOrAll(List<String> datacenters) {
+        return datacenters.isEmpty() ? "all" : String.join(", ", datacenters);
     }
 
-    private static List<String> lines(JsonNode object, boolean meta) {
+    /** Formats a policy. A list entry omits the rules. */
+    static String policy(AclPolicy policy, boolean meta, boolean isListEntry) {
         var lines = new ArrayList<String>();
-        lines.add(line(14, "ID", object.path("ID").asText()));
-        lines.add(line(14, "Description", object.path("Description").asText()));
-        if (object.has("Datacenters") || object.has("Rules")) {
-            lines.add(line(14, "Datacenters", join(object.path("Datacenters"), "")));
+        lines.add(line(14, "Description", policy.description()));
+        lines.add(line(14, "Datacenters", String.join(", ", policy.datacenters())));
+        addMeta(lines, 14, policy, meta);
+        if (!isListEntry) {
+            lines.add("Rules:");
+            lines.add(policy.rules());
         }
-        addMeta(lines, 14, object, meta);
-        addGrants(lines, object);
-        return lines;
+        return withIdAndName(policy.id(), policy.name(), lines, isListEntry);
+    }
+
+    static String role(AclRole role, boolean meta, boolean isListEntry) {
+        var lines = new ArrayList<String>();
+        lines.add(line(14, "Description", role.description()));
+        addMeta(lines, 14, role, meta);
+        addGrants(lines, role.grants(), List.of());
+        return withIdAndName(role.id(), role.name(), lines, isListEntry);
+    }
+
+    private static String withIdAndName(
+            String id, String name, List<String> fields, boolean isListEntry) {
+        List<String> first =
+                isListEntry
+                        ? List.of(name + ":", line(14, "ID", id))
+                        : List.of(line(14, "ID", id), line(14, "Name", name));
+        return Stream.concat(first.stream(), fields.stream())
+                .collect(Collectors.joining(isListEntry ? "\n" + INDENT : "\n"));
     }
 }

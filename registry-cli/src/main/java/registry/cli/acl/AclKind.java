@@ -1,5 +1,7 @@
 package registry.cli.acl;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -9,6 +11,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
+import registry.api.AclGrants.Link;
+import registry.api.AclGrants.TemplatedPolicy;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.AclTokenExpansion;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -87,15 +96,11 @@ public enum AclKind {
         agent.show(
                 errorPrefix,
                 "/v1/acl/" + plural,
+                JsonNode[].class,
                 all -> {
                     boolean meta = flags.isOn("meta");
-                    var blocks = new ArrayList<String>();
-                    for (JsonNode each : all) {
-                        blocks.add(
-                                this == TOKEN
-                                        ? AclFormatter.token(each, meta)
-                                        : AclFormatter.listEntry(each, meta));
-                    }
+                    List<String> blocks =
+                            Stream.of(all).map(each -> format(each, meta, true)).toList();
                     terminal.println(String.join(this == TOKEN ? "\n\n" : "\n", blocks));
                 });
     }
@@ -114,7 +119,7 @@ public enum AclKind {
         ObjectNode body = body(flags, terminal);
         if (this != TOKEN) {
             boolean renamed = flags.isGiven("id") && flags.isGiven("name");
-            body.put("Name", renamed ? flags.get("name") : existing.path("Name").asText());
+            body.put("Name", renamed ? flags.get("name") : link(existing).name());
         }
         mergeExisting(flags, existing, body);
         show(agent.putJson(errorPrefix, path(id), body), flags, terminal);
@@ -167,7 +172,7 @@ public enum AclKind {
             }
         }
         if (this == TOKEN) {
-            body.put("Local", existing.path("Local").asBoolean());
+            body.put("Local", decode(existing, AclToken.class).local());
         }
     }
 
@@ -187,9 +192,9 @@ public enum AclKind {
         }
         var found = new ArrayList<String>();
         for (JsonNode each : agent.getJson(errorPrefix, "/v1/acl/" + plural)) {
-            String other = each.path(this == TOKEN ? "AccessorID" : "ID").asText();
-            if (name.isEmpty() ? other.startsWith(id) : each.path("Name").asText().equals(name)) {
-                found.add(other);
+            Link other = link(each);
+            if (name.isEmpty() ? other.id().startsWith(id) : other.name().equals(name)) {
+                found.add(other.id());
             }
         }
         if (found.size() != 1) {
@@ -201,18 +206,31 @@ public enum AclKind {
         return found.getFirst();
     }
 
+    /** Returns the ID and name of an object of this kind. A token has no name. */
+    private Link link(JsonNode object) {
+        return this == TOKEN
+                ? new Link(decode(object, AclToken.class).accessorId(), "")
+                : decode(object, Link.class);
+    }
+
+    private String format(JsonNode object, boolean meta, boolean isListEntry) {
+        return switch (this) {
+            case TOKEN ->
+                    AclFormatter.token(decode(object, AclToken.class), meta)
+                            + AclFormatter.expansion(decode(object, AclTokenExpansion.class));
+            case POLICY -> AclFormatter.policy(decode(object, AclPolicy.class), meta, isListEntry);
+            case ROLE -> AclFormatter.role(decode(object, AclRole.class), meta, isListEntry);
+        };
+    }
+
     void show(Response response, Flags flags, Terminal terminal) {
         JsonNode object = Json.tree(response.body());
         if (flags.isOn("secret-only")) {
-            terminal.println(object.path("SecretID").asText());
+            terminal.println(decode(object, AclToken.class).secretId());
         } else if (flags.isJson()) {
             terminal.printJson(object);
         } else {
-            boolean meta = flags.isOn("meta");
-            terminal.println(
-                    this == TOKEN
-                            ? AclFormatter.token(object, meta)
-                            : AclFormatter.policyOrRole(object, meta));
+            terminal.println(format(object, flags.isOn("meta"), false));
         }
     }
 
@@ -242,8 +260,8 @@ public enum AclKind {
                 List.of(parts[1].split(",", -1)).forEach(datacenters::add);
             }
         }
-        for (ObjectNode policy : TemplatedPolicies.of(flags)) {
-            body.withArray("TemplatedPolicies").add(policy);
+        for (TemplatedPolicy policy : TemplatedPolicies.of(flags)) {
+            body.withArray("TemplatedPolicies").add(Json.mapper().<JsonNode>valueToTree(policy));
         }
         for (String identity : flagValues(flags, "node-identity")) {
             String[] parts = identity.split(":", -1);

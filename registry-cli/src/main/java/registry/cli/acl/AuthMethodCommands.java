@@ -1,6 +1,7 @@
 package registry.cli.acl;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static registry.cli.client.AgentConnection.decode;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -10,11 +11,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import registry.api.AclToken;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.DurableFiles;
 
@@ -149,16 +152,10 @@ public final class AuthMethodCommands {
                                 jwt,
                                 "Meta",
                                 pairs(flags, "meta")));
-        JsonNode token =
-                Json.tree(
-                        agent.call(
-                                        "Error logging in",
-                                        "POST",
-                                        "/v1/acl/login",
-                                        new UrlQuery(),
-                                        body)
-                                .body());
-        DurableFiles.replace(sink, token.path("SecretID").asText().getBytes(UTF_8));
+        Response response =
+                agent.call("Error logging in", "POST", "/v1/acl/login", new UrlQuery(), body);
+        DurableFiles.replace(
+                sink, decode(response.body(), AclToken.class).secretId().getBytes(UTF_8));
     }
 
     public static void logout(Flags flags, Terminal terminal, AgentConnection agent) {

@@ -1,7 +1,6 @@
 package registry.cli.acl;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -9,7 +8,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
+import registry.api.AclGrants.TemplatedPolicy;
+import registry.api.AclGrants.Variables;
+import registry.api.AclPolicyTemplate;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -29,6 +32,7 @@ public final class TemplatedPolicies {
         agent.show(
                 "Failed to retrieve the templated policies list",
                 "/v1/acl/templated-policies",
+                JsonNode.class,
                 all ->
                         all.propertyStream()
                                 .map(Map.Entry::getKey)
@@ -43,16 +47,17 @@ public final class TemplatedPolicies {
         agent.show(
                 "Error reading templated policy",
                 UrlQuery.path("/v1/acl/templated-policy/name/", flags.get("name")),
+                AclPolicyTemplate.class,
                 template -> {
-                    String schema = template.path("Schema").asText();
-                    terminal.println("Name:            " + template.path("TemplateName").asText());
-                    terminal.println("Description:     " + template.path("Description").asText());
+                    String schema = template.schema();
+                    terminal.println("Name:            " + template.templateName());
+                    terminal.println("Description:     " + template.description());
                     terminal.println("Input variables:" + variables(schema));
                     if (flags.isOn("meta")) {
                         terminal.println(
                                 (schema.isEmpty() ? "" : "Schema:\n" + schema + "\n\n")
                                         + "Raw Template:\n"
-                                        + template.path("Template").asText());
+                                        + template.template());
                     }
                 });
     }
@@ -68,22 +73,21 @@ public final class TemplatedPolicies {
 
     public static void preview(Flags flags, Terminal terminal, AgentConnection agent)
             throws IOException {
-        List<ObjectNode> policies = of(flags, "name", "file");
+        List<TemplatedPolicy> policies = of(flags, "name", "file");
         if (policies.size() != 1) {
             throw new CommandException("Specify exactly one templated policy with -name or -file");
         }
-        ObjectNode policy = policies.getFirst();
-        String path =
-                UrlQuery.path(
-                        "/v1/acl/templated-policy/preview/", policy.path("TemplateName").asText());
-        byte[] variables = Json.write(policy.withObjectProperty("TemplateVariables"));
+        TemplatedPolicy policy = policies.getFirst();
+        String path = UrlQuery.path("/v1/acl/templated-policy/preview/", policy.templateName());
+        byte[] variables =
+                Json.write(Objects.requireNonNullElse(policy.templateVariables(), Map.of()));
         String errorPrefix = "Failed to generate the templated policy preview";
         AclKind.POLICY.show(
                 agent.call(errorPrefix, "POST", path, new UrlQuery(), variables), flags, terminal);
     }
 
     /** Returns the templated policies that the flags of a create or update command specify. */
-    static List<ObjectNode> of(Flags flags) throws IOException {
+    static List<TemplatedPolicy> of(Flags flags) throws IOException {
         if (isGiven(flags, "append-") && isGiven(flags, "replace-")) {
             throw new CommandException(
                     "Cannot combine -append-templated-policy flags with -replace-templated-policy flags");
@@ -105,7 +109,7 @@ public final class TemplatedPolicies {
                 || flags.isGiven(prefix + "templated-policy-file");
     }
 
-    private static List<ObjectNode> of(Flags flags, String nameFlag, String fileFlag)
+    private static List<TemplatedPolicy> of(Flags flags, String nameFlag, String fileFlag)
             throws IOException {
         var names = new ArrayList<String>();
         for (String text : flags.all("var")) {
@@ -116,7 +120,7 @@ public final class TemplatedPolicies {
             }
             names.add(parts[1]);
         }
-        var policies = new ArrayList<ObjectNode>();
+        var policies = new ArrayList<TemplatedPolicy>();
         for (String template : flags.all(nameFlag)) {
             for (String name : names.isEmpty() ? List.of("") : names) {
                 policies.add(policy(template, name));
@@ -129,7 +133,7 @@ public final class TemplatedPolicies {
     }
 
     /** Reads blocks of the form {@code TemplatedPolicy "TEMPLATE" { Name = "NAME" }}. */
-    private static List<ObjectNode> inFile(String file) throws IOException {
+    private static List<TemplatedPolicy> inFile(String file) throws IOException {
         String text = Files.readString(Path.of(file));
         JsonNode root;
         try {
@@ -140,7 +144,7 @@ public final class TemplatedPolicies {
         } catch (HclParser.SyntaxException | IllegalArgumentException e) {
             throw new CommandException("Failed to parse %s: %s".formatted(file, e.getMessage()));
         }
-        List<ObjectNode> policies =
+        List<TemplatedPolicy> policies =
                 oneOrMore(root.path("TemplatedPolicy"))
                         .flatMap(JsonNode::propertyStream)
                         .flatMap(block ->
@@ -169,11 +173,8 @@ public final class TemplatedPolicies {
         return name.asText("");
     }
 
-    private static ObjectNode policy(String template, String name) {
-        ObjectNode policy = Json.mapper().createObjectNode().put("TemplateName", template);
-        if (!name.isEmpty()) {
-            policy.putObject("TemplateVariables").put("Name", name);
-        }
-        return policy;
+    private static TemplatedPolicy policy(String template, String name) {
+        return new TemplatedPolicy(
+                template, name.isEmpty() ? null : new Variables(name), List.of());
     }
 }

@@ -1,5 +1,7 @@
 package registry.cli.agent;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -23,8 +25,10 @@ public final class LocalAgentCommands {
         agent.show(
                 "Error querying agent",
                 "/v1/agent/self#/Stats",
-                stats -> {
-                    stats.propertyStream()
+                JsonNode.class,
+                self -> {
+                    self.at("/Stats")
+                            .propertyStream()
                             .sorted(Map.Entry.comparingByKey())
                             .forEach(section -> {
                                 terminal.println(section.getKey() + ":");
@@ -102,21 +106,23 @@ public final class LocalAgentCommands {
                     agent.getJson(errorPrefix, "/v1/agent/checks")
                             .valueStream()
                             .filter(check ->
-                                    HealthCheck.isMaintenance(check.path("CheckID").asText()))
+                                    HealthCheck.isMaintenance(
+                                            decode(check, HealthCheck.class).checkId()))
                             .toList());
             return;
         }
         String node =
                 agent.getJson(errorPrefix, "/v1/agent/self").at("/Config/NodeName").asText("");
-        for (JsonNode check : agent.getJson(errorPrefix, "/v1/agent/checks")) {
-            String id = check.path("CheckID").asText("");
-            String reason = check.path("Notes").asText("");
+        for (JsonNode json : agent.getJson(errorPrefix, "/v1/agent/checks")) {
+            HealthCheck check = decode(json, HealthCheck.class);
+            String id = check.checkId();
+            String reason = check.notes();
             if (id.equals(HealthCheck.NODE_MAINTENANCE)) {
                 terminal.println("Node:\n  Name:   %s\n  Reason: %s\n".formatted(node, reason));
             } else if (id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
                 terminal.println(
                         "Service:\n  ID:     %s\n  Reason: %s\n"
-                                .formatted(check.path("ServiceID").asText(""), reason));
+                                .formatted(check.serviceId(), reason));
             }
         }
     }

@@ -1,14 +1,23 @@
 package registry.cli.catalog;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.api.CatalogNode;
+import registry.api.CatalogService;
+import registry.api.Node;
+import registry.api.NodeService;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.Terminal;
 import registry.cli.terminal.TextTable;
@@ -25,9 +34,8 @@ public final class CatalogCommands {
         agent.show(
                 "Error listing datacenters",
                 "/v1/catalog/datacenters",
-                names -> {
-                    names.forEach(name -> terminal.println(name.asText()));
-                });
+                String[].class,
+                names -> List.of(names).forEach(terminal::println));
     }
 
     public static void listNodes(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -40,12 +48,19 @@ public final class CatalogCommands {
                 service.isEmpty()
                         ? "/v1/catalog/nodes"
                         : UrlQuery.path("/v1/catalog/service/", service);
-        var nodes = new LinkedHashMap<String, JsonNode>();
-        for (JsonNode node : agent.getJson("Error listing nodes", path, urlQuery)) {
-            nodes.putIfAbsent(node.path("Node").asText(), node);
+        var nodes = new LinkedHashMap<String, Node>();
+        var nodesJson = new ArrayList<JsonNode>();
+        for (JsonNode json : agent.getJson("Error listing nodes", path, urlQuery)) {
+            Node node =
+                    service.isEmpty()
+                            ? decode(json, Node.class)
+                            : nodeOf(decode(json, CatalogService.class));
+            if (nodes.putIfAbsent(node.node(), node) == null) {
+                nodesJson.add(json);
+            }
         }
         if (flags.isJson()) {
-            terminal.printJson(nodes.values());
+            terminal.printJson(nodesJson);
         } else if (nodes.isEmpty()) {
             terminal.printError("No nodes match the given query - try expanding your search.");
             agent.warnIfFiltered();
@@ -54,29 +69,42 @@ public final class CatalogCommands {
         }
     }
 
-    private static String table(Collection<JsonNode> nodes, boolean detailed) {
+    private static Node nodeOf(CatalogService row) {
+        return new Node(
+                row.id(),
+                row.node(),
+                row.address(),
+                row.datacenter(),
+                row.taggedAddresses(),
+                row.nodeMeta(),
+                null,
+                0,
+                0);
+    }
+
+    private static String table(Collection<Node> nodes, boolean detailed) {
         var header = List.of("Node", "ID", "Address", "DC", "TaggedAddresses", "Meta");
         var textTable = new TextTable(2).row(detailed ? header : header.subList(0, 4));
-        for (JsonNode node : nodes) {
-            String id = node.path("ID").asText("");
+        for (Node node : nodes) {
+            String id = node.id();
             var cells =
                     List.of(
-                            node.path("Node").asText(""),
+                            node.node(),
                             detailed || id.length() < SHORT_ID_LENGTH
                                     ? id
                                     : id.substring(0, SHORT_ID_LENGTH),
-                            node.path("Address").asText(""),
-                            node.path("Datacenter").asText(""),
-                            pairs(node.path("TaggedAddresses")),
-                            pairs(node.path(node.has("NodeMeta") ? "NodeMeta" : "Meta")));
+                            node.address(),
+                            node.datacenter(),
+                            pairs(node.taggedAddresses()),
+                            pairs(node.meta()));
             textTable.row(detailed ? cells : cells.subList(0, 4));
         }
         return textTable.text();
     }
 
-    private static String pairs(JsonNode map) {
-        return map.propertyStream()
-                .map(pair -> pair.getKey() + "=" + pair.getValue().asText(""))
+    private static String pairs(@Nullable Map<String, String> map) {
+        return Objects.requireNonNullElse(map, Map.<String, String>of()).entrySet().stream()
+                .map(pair -> pair.getKey() + "=" + pair.getValue())
                 .sorted()
                 .collect(Collectors.joining(", "));
     }
@@ -87,14 +115,25 @@ public final class CatalogCommands {
         if (node.isEmpty()) {
             agent.getJson("Error listing services", "/v1/catalog/services", nodeMeta(flags))
                     .properties()
-                    .forEach(service -> add(services, service.getKey(), service.getValue()));
-        } else {
-            agent.getJson(
-                            "Error listing services for node",
-                            UrlQuery.path("/v1/catalog/node/", node))
-                    .path("Services")
                     .forEach(service ->
-                            add(services, service.path("Service").asText(), service.path("Tags")));
+                            add(
+                                    services,
+                                    service.getKey(),
+                                    service.getValue()
+                                            .valueStream()
+                                            .map(JsonNode::asText)
+                                            .toList()));
+        } else {
+            JsonNode response =
+                    agent.getJson(
+                            "Error listing services for node",
+                            UrlQuery.path("/v1/catalog/node/", node));
+            if (!response.isNull()) {
+                for (NodeService service :
+                        decode(response, CatalogNode.class).services().values()) {
+                    add(services, service.service(), service.tags());
+                }
+            }
         }
         if (flags.isJson()) {
             terminal.printJson(services);
@@ -109,9 +148,8 @@ public final class CatalogCommands {
         }
     }
 
-    private static void add(Map<String, Set<String>> services, String name, JsonNode tags) {
-        Set<String> all = services.computeIfAbsent(name, _ -> new TreeSet<>());
-        tags.forEach(tag -> all.add(tag.asText()));
+    private static void add(Map<String, Set<String>> services, String name, List<String> tags) {
+        services.computeIfAbsent(name, _ -> new TreeSet<>()).addAll(tags);
     }
 
     private static UrlQuery nodeMeta(Flags flags) {

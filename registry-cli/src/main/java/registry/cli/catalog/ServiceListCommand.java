@@ -1,11 +1,15 @@
 package registry.cli.catalog;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.NodeInfo;
+import registry.api.NodeService;
+import registry.api.ServiceEntry;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.Color;
 import registry.cli.terminal.Terminal;
@@ -31,30 +35,24 @@ public final class ServiceListCommand {
      */
     private record Instance(
             String service, String id, String node, String address, int port, String health) {
-        static Instance of(JsonNode node, JsonNode service, JsonNode checks) {
-            String id = service.path("ID").asText();
+        static Instance of(
+                String node, String nodeAddress, NodeService service, List<HealthCheck> checks) {
+            String id = service.id();
             String address =
                     Stream.of(
-                                    service.path("SocketPath"),
-                                    service.path("Address"),
-                                    node.path("Address"))
-                            .map(each -> each.asText(""))
+                                    Objects.requireNonNullElse(service.socketPath(), ""),
+                                    service.address(),
+                                    nodeAddress)
                             .filter(each -> !each.isEmpty())
                             .findFirst()
                             .orElse("");
             String health =
-                    checks.valueStream()
+                    checks.stream()
                             .filter(check -> appliesTo(check, id))
                             .map(ServiceListCommand::status)
                             .max(Comparator.comparingInt(HEALTH_ORDER::indexOf))
                             .orElse(HealthCheck.PASSING);
-            return new Instance(
-                    service.path("Service").asText(),
-                    id,
-                    node.path("Node").asText(),
-                    address,
-                    service.path("Port").asInt(),
-                    health);
+            return new Instance(service.service(), id, node, address, service.port(), health);
         }
 
         String endpoint() {
@@ -88,31 +86,29 @@ public final class ServiceListCommand {
         var instances = new ArrayList<Instance>();
         if (name.isEmpty()) {
             // Only this endpoint returns the instances and checks of all services in one response.
-            for (JsonNode node : agent.getJson(ERROR, "/v1/internal/ui/nodes")) {
-                for (JsonNode service : node.path("Services")) {
-                    instances.add(Instance.of(node, service, node.path("Checks")));
+            for (NodeInfo node : agent.get(ERROR, "/v1/internal/ui/nodes", NodeInfo[].class)) {
+                for (NodeService service : node.services()) {
+                    instances.add(Instance.of(node.node(), node.address(), service, node.checks()));
                 }
             }
         } else {
-            for (JsonNode entry :
-                    agent.getJson(ERROR, UrlQuery.path("/v1/health/service/", name))) {
+            String path = UrlQuery.path("/v1/health/service/", name);
+            for (ServiceEntry entry : agent.get(ERROR, path, ServiceEntry[].class)) {
+                Node node = entry.node();
                 instances.add(
-                        Instance.of(
-                                entry.path("Node"), entry.path("Service"), entry.path("Checks")));
+                        Instance.of(node.node(), node.address(), entry.service(), entry.checks()));
             }
         }
         return instances;
     }
 
-    private static boolean appliesTo(JsonNode check, String instanceId) {
-        String owner = check.path("ServiceID").asText("");
+    private static boolean appliesTo(HealthCheck check, String instanceId) {
+        String owner = check.serviceId();
         return owner.isEmpty() || owner.equalsIgnoreCase(instanceId);
     }
 
-    private static String status(JsonNode check) {
-        return HealthCheck.isMaintenance(check.path("CheckID").asText())
-                ? MAINTENANCE
-                : check.path("Status").asText();
+    private static String status(HealthCheck check) {
+        return check.isMaintenance() ? MAINTENANCE : check.status();
     }
 
     private static String noInstancesMessage(String name, AgentConnection agent) {

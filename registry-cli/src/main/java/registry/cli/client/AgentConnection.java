@@ -191,20 +191,43 @@ public final class AgentConnection implements AutoCloseable {
         }
     }
 
+    /** Sends a GET request, and {@linkplain #decode decodes} the response. */
+    public <T> T get(String errorPrefix, String path, Class<T> type) {
+        return decode(getJson(errorPrefix, path), type);
+    }
+
     /**
-     * Sends a GET request and prints the response. The response is printed as JSON if {@code
-     * -format=json} is set, and is otherwise passed to {@code formatter}.
+     * Converts a response to a record or an array of records. Unknown fields are ignored, so that
+     * the responses of Consul and of newer agents can be read.
      *
-     * @param path the API path. It may end with {@code #} and a JSON pointer that selects a part of
-     *     the response, as in {@code /v1/agent/self#/Stats}.
+     * @throws CommandException if the response is null or a field has the wrong type
      */
-    public void show(String errorPrefix, String path, Consumer<JsonNode> formatter) {
+    public static <T> T decode(JsonNode response, Class<T> type) {
+        return decode(Json.write(response), type);
+    }
+
+    public static <T> T decode(byte[] response, Class<T> type) {
+        try {
+            return Json.read(response, type);
+        } catch (UncheckedIOException e) {
+            throw new CommandException("Error decoding the agent's response: " + e.getMessage());
+        }
+    }
+
+    /**
+     * Sends a GET request and prints the response. With {@code -format=json}, the response is
+     * printed with all its fields. Otherwise it is decoded and passed to {@code formatter}.
+     *
+     * @param path the API path. It may end with {@code #} and a JSON pointer that selects the part
+     *     to print as JSON, as in {@code /v1/agent/self#/Stats}.
+     */
+    public <T> void show(String errorPrefix, String path, Class<T> type, Consumer<T> formatter) {
         String[] parts = path.split("#", 2);
-        JsonNode response = getJson(errorPrefix, parts[0]).at(parts.length < 2 ? "" : parts[1]);
+        JsonNode response = getJson(errorPrefix, parts[0]);
         if (flags.isJson()) {
-            terminal.printJson(response);
+            terminal.printJson(response.at(parts.length < 2 ? "" : parts[1]));
         } else {
-            formatter.accept(response);
+            formatter.accept(decode(response, type));
         }
     }
 

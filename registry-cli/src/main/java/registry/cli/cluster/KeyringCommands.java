@@ -1,10 +1,12 @@
 package registry.cli.cluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import static registry.cli.client.AgentConnection.decode;
+
 import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import registry.api.KeyringPool;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -79,19 +81,14 @@ public final class KeyringCommands {
             return;
         }
         terminal.println("==> Gathering installed encryption keys...");
-        for (JsonNode pool : agent.getJson("error", PATH, urlQuery)) {
+        for (KeyringPool pool :
+                decode(agent.getJson("error", PATH, urlQuery), KeyringPool[].class)) {
             terminal.println("");
-            terminal.println(
-                    pool.path("WAN").asBoolean()
-                            ? "WAN:"
-                            : pool.path("Datacenter").asText() + " (LAN):");
-            String nodes = pool.path("NumNodes").asText();
-            pool.path(flags.isOn("list-primary") ? "PrimaryKeys" : "Keys")
-                    .properties()
-                    .forEach(key -> {
-                        String holders = key.getValue().asText();
-                        terminal.println("  %s [%s/%s]".formatted(key.getKey(), holders, nodes));
-                    });
+            terminal.println(pool.wan() ? "WAN:" : pool.datacenter() + " (LAN):");
+            Map<String, Integer> keys =
+                    flags.isOn("list-primary") ? pool.primaryKeys() : pool.keys();
+            keys.forEach((key, holders) ->
+                    terminal.println("  %s [%s/%s]".formatted(key, holders, pool.numNodes())));
         }
     }
 }

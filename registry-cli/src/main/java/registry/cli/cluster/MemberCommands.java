@@ -1,5 +1,7 @@
 package registry.cli.cluster;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -9,7 +11,8 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import java.util.stream.Collectors;
-import registry.api.json.Json;
+import registry.agent.gossip.event.UserEvent;
+import registry.api.Member;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.Color;
 import registry.cli.terminal.CommandException;
@@ -41,15 +44,18 @@ public final class MemberCommands {
                         .addIf(wan, "wan", "1")
                         .addIfNotEmpty("filter", flags.get("filter"))
                         .addIf(!wan || flags.isGiven("segment"), "segment", segment);
-        List<JsonNode> found = new ArrayList<>();
-        for (JsonNode member :
+        List<Member> found = new ArrayList<>();
+        List<JsonNode> foundJson = new ArrayList<>();
+        for (JsonNode json :
                 agent.getJson("Error retrieving members", "/v1/agent/members", urlQuery)) {
+            Member member = decode(json, Member.class);
             if (status.matcher(status(member)).matches()) {
                 found.add(member);
+                foundJson.add(json);
             }
         }
         if (flags.isJson()) {
-            terminal.printJson(found);
+            terminal.printJson(foundJson);
         }
         if (found.isEmpty()) {
             agent.warnIfFiltered();
@@ -60,7 +66,7 @@ public final class MemberCommands {
             String header =
                     "Node Address Status " + (detailed ? "Tags" : "Type Build Protocol DC Segment");
             var textTable = new TextTable(2).row(header.split(" ", -1));
-            found.sort(Comparator.comparing(MemberCommands::name));
+            found.sort(Comparator.comparing(Member::name));
             found.forEach(member -> textTable.row(cells(member, segment, detailed)));
             printWithColoredStatus(textTable.text().lines().toList(), found, terminal);
         }
@@ -72,7 +78,7 @@ public final class MemberCommands {
      * @param lines the header, followed by one line for each element of {@code members}
      */
     private static void printWithColoredStatus(
-            List<String> lines, List<JsonNode> members, Terminal terminal) {
+            List<String> lines, List<Member> members, Terminal terminal) {
         terminal.println(lines.getFirst());
         int statusColumn = lines.getFirst().indexOf("Status");
         for (int i = 0; i < members.size(); i++) {
@@ -81,10 +87,6 @@ public final class MemberCommands {
             int start = line.offsetByCodePoints(0, statusColumn);
             terminal.printHighlighted(line, start, start + status.length(), Color.ofState(status));
         }
-    }
-
-    private static String name(JsonNode member) {
-        return member.path("Name").asText("");
     }
 
     private static Pattern status(String filter) {
@@ -101,25 +103,21 @@ public final class MemberCommands {
         }
     }
 
-    private static String status(JsonNode member) {
-        int status = member.path("Status").asInt(0);
+    private static String status(Member member) {
+        int status = member.status();
         return status >= 0 && status < STATUSES.size() ? STATUSES.get(status) : "none";
     }
 
-    private static List<String> cells(JsonNode member, String segment, boolean detailed) {
-        var tags = new TreeMap<String, String>();
-        member.path("Tags")
-                .properties()
-                .forEach(tag -> tags.put(tag.getKey(), tag.getValue().asText("")));
+    private static List<String> cells(Member member, String segment, boolean detailed) {
+        var tags = new TreeMap<>(member.tags());
         String role = tags.getOrDefault("role", "");
         if (tags.getOrDefault("segment", "").isEmpty()) {
             tags.put(
                     "segment",
                     segment.equals(ALL_SEGMENTS) && role.equals("consul") ? "<all>" : "<default>");
         }
-        String address =
-                IpAddresses.withPort(member.path("Addr").asText(""), member.path("Port").asInt());
-        String name = name(member);
+        String address = IpAddresses.withPort(member.addr(), member.port());
+        String name = member.name();
         if (detailed) {
             return List.of(
                     name,
@@ -203,7 +201,7 @@ public final class MemberCommands {
                         UrlQuery.path("/v1/event/fire/", flags.get("name")),
                         urlQuery,
                         flags.argument().getBytes(StandardCharsets.UTF_8));
-        terminal.println("Event ID: " + Json.tree(fired.body()).path("ID").asText());
+        terminal.println("Event ID: " + decode(fired.body(), UserEvent.class).id());
     }
 
     /**

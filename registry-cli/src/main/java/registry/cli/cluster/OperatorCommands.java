@@ -1,10 +1,19 @@
 package registry.cli.cluster;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.List;
+import com.fasterxml.jackson.databind.node.TextNode;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.regex.Pattern;
+import registry.api.AutopilotConfig;
+import registry.api.AutopilotState;
+import registry.api.OperatorUsage;
+import registry.api.RaftConfiguration;
+import registry.api.RaftConfiguration.RaftServer;
+import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -26,21 +35,24 @@ public final class OperatorCommands {
         agent.show(
                 "Error querying Autopilot configuration",
                 AUTOPILOT,
+                AutopilotConfig.class,
                 config -> {
-                    for (String name :
-                            List.of(
-                                    "CleanupDeadServers",
-                                    "LastContactThreshold",
-                                    "MaxTrailingLogs",
-                                    "MinQuorum",
-                                    "ServerStabilizationTime",
-                                    "RedundancyZoneTag",
-                                    "DisableUpgradeMigration",
-                                    "UpgradeVersionTag")) {
-                        JsonNode value = config.path(name);
-                        boolean quoted = name.endsWith("Tag");
-                        terminal.println(name + " = " + (quoted ? value : value.asText()));
-                    }
+                    terminal.println("CleanupDeadServers = " + config.cleanupDeadServers());
+                    terminal.println(
+                            "LastContactThreshold = "
+                                    + GoDuration.format(config.lastContactThreshold()));
+                    terminal.println(
+                            "MaxTrailingLogs = " + Long.toUnsignedString(config.maxTrailingLogs()));
+                    terminal.println("MinQuorum = " + Long.toUnsignedString(config.minQuorum()));
+                    terminal.println(
+                            "ServerStabilizationTime = "
+                                    + GoDuration.format(config.serverStabilizationTime()));
+                    terminal.println(
+                            "RedundancyZoneTag = " + new TextNode(config.redundancyZoneTag()));
+                    terminal.println(
+                            "DisableUpgradeMigration = " + config.disableUpgradeMigration());
+                    terminal.println(
+                            "UpgradeVersionTag = " + new TextNode(config.upgradeVersionTag()));
                 });
     }
 
@@ -48,6 +60,7 @@ public final class OperatorCommands {
     public static void changeAutopilot(Flags flags, Terminal terminal, AgentConnection agent) {
         var config =
                 (ObjectNode) agent.getJson("Error querying Autopilot configuration", AUTOPILOT);
+        long index = decode(config, AutopilotConfig.class).modifyIndex();
         for (String flag : flags.given().keySet()) {
             String field = fieldName(flag);
             switch (config.path(field).getNodeType()) {
@@ -57,7 +70,7 @@ public final class OperatorCommands {
                 default -> {} // The flag is not an Autopilot setting, for example -http-addr.
             }
         }
-        var urlQuery = new UrlQuery().add("cas", config.path("ModifyIndex").asText());
+        var urlQuery = new UrlQuery().add("cas", Long.toString(index));
         if (!agent.call(
                         "Error setting Autopilot configuration",
                         "PUT",
@@ -83,48 +96,32 @@ public final class OperatorCommands {
         agent.show(
                 "Error querying Autopilot state",
                 AUTOPILOT_STATE,
+                AutopilotState.class,
                 state -> {
-                    printFields(
-                            terminal,
-                            "%-30s%s",
-                            state,
-                            "Healthy",
-                            "Failure Tolerance",
-                            "Optimistic Failure Tolerance",
-                            "Leader");
+                    terminal.println("Healthy:                      " + state.healthy());
+                    terminal.println("Failure Tolerance:            " + state.failureTolerance());
+                    terminal.println(
+                            "Optimistic Failure Tolerance: " + state.optimisticFailureTolerance());
+                    terminal.println("Leader:                       " + state.leader());
                     terminal.println("Voters:");
-                    state.path("Voters").forEach(voter -> terminal.println("   " + voter.asText()));
+                    state.voters().forEach(voter -> terminal.println("   " + voter));
                     terminal.println("Servers:");
-                    for (JsonNode server : state.path("Servers")) {
-                        terminal.println("   " + server.path("ID").asText());
-                        printFields(
-                                terminal,
-                                "      %-16s%s",
-                                server,
-                                "Name",
-                                "Address",
-                                "Version",
-                                "Status",
-                                "Node Type",
-                                "Node Status",
-                                "Healthy",
-                                "Last Contact",
-                                "Last Term",
-                                "Last Index");
-                    }
+                    state.servers().values().forEach(server -> print(server, terminal));
                 });
     }
 
-    /**
-     * Prints one line per label. Each value is read from the JSON field whose name is the label
-     * with its spaces removed.
-     */
-    private static void printFields(
-            Terminal terminal, String format, JsonNode object, String... labels) {
-        for (String label : labels) {
-            terminal.println(
-                    format.formatted(label + ":", object.path(label.replace(" ", "")).asText()));
-        }
+    private static void print(AutopilotState.Server server, Terminal terminal) {
+        terminal.println("   " + server.id());
+        terminal.println("      Name:           " + server.name());
+        terminal.println("      Address:        " + server.address());
+        terminal.println("      Version:        " + server.version());
+        terminal.println("      Status:         " + server.status());
+        terminal.println("      Node Type:      " + server.nodeType());
+        terminal.println("      Node Status:    " + server.nodeStatus());
+        terminal.println("      Healthy:        " + server.healthy());
+        terminal.println("      Last Contact:   " + GoDuration.format(server.lastContact()));
+        terminal.println("      Last Term:      " + server.lastTerm());
+        terminal.println("      Last Index:     " + server.lastIndex());
     }
 
     public static void listPeers(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -137,15 +134,15 @@ public final class OperatorCommands {
         Response response =
                 agent.send(
                         "Error getting peers", "GET", AUTOPILOT_STATE, new UrlQuery(), new byte[0]);
-        JsonNode state =
-                response.status() == 200
-                        ? Json.tree(response.body())
-                        : Json.mapper().createObjectNode();
         if (flags.isJson()) {
             terminal.printJson(configuration);
             return;
         }
-        long leader = lastIndex(state, state.path("Leader").asText());
+        Optional<AutopilotState> state =
+                response.isOk()
+                        ? Optional.of(decode(response.body(), AutopilotState.class))
+                        : Optional.empty();
+        long leader = state.map(known -> lastIndex(known, known.leader())).orElse(0L);
         var textTable =
                 new TextTable(2)
                         .row(
@@ -153,26 +150,27 @@ public final class OperatorCommands {
                                 "Address", "State",
                                 "Voter", "RaftProtocol",
                                 "Commit Index", "Trails Leader By");
-        for (JsonNode server : configuration.path("Servers")) {
-            long index = lastIndex(state, server.path("ID").asText());
+        for (RaftServer server : decode(configuration, RaftConfiguration.class).servers()) {
+            long index = state.map(each -> lastIndex(each, server.id())).orElse(0L);
             boolean known = index > 0 && leader > 0;
-            boolean isLeader = server.path("Leader").asBoolean();
+            boolean isLeader = server.leader();
             long behind = Math.max(0, leader - index);
             textTable.row(
-                    server.path("Node").asText(),
-                    server.path("ID").asText(),
-                    server.path("Address").asText(),
+                    server.node(),
+                    server.id(),
+                    server.address(),
                     isLeader ? "leader" : "follower",
-                    server.path("Voter").asText(),
-                    server.path("ProtocolVersion").asText(),
+                    String.valueOf(server.voter()),
+                    server.protocolVersion(),
                     known ? Long.toString(index) : "-",
                     !known || isLeader ? "-" : behind == 1 ? "1 commit" : behind + " commits");
         }
         terminal.println(textTable.text());
     }
 
-    private static long lastIndex(JsonNode state, String id) {
-        return state.path("Servers").path(id).path("LastIndex").asLong();
+    private static long lastIndex(AutopilotState state, String id) {
+        AutopilotState.Server server = state.servers().get(id);
+        return server == null ? 0 : server.lastIndex();
     }
 
     public static void removeRaftPeer(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -203,16 +201,18 @@ public final class OperatorCommands {
         agent.show(
                 "Error fetching usage",
                 "/v1/operator/usage#/Usage",
-                usage -> {
+                OperatorUsage.class,
+                response -> {
                     var textTable =
                             new TextTable(2)
                                     .row("Datacenter", "Nodes", "Services", "Service instances");
-                    usage.forEachEntry((datacenter, counts) ->
-                            textTable.row(
-                                    datacenter,
-                                    counts.path("Nodes").asText(),
-                                    counts.path("Services").asText(),
-                                    counts.path("ServiceInstances").asText()));
+                    response.usage()
+                            .forEach((datacenter, counts) ->
+                                    textTable.row(
+                                            datacenter,
+                                            String.valueOf(counts.nodes()),
+                                            String.valueOf(counts.services()),
+                                            String.valueOf(counts.serviceInstances())));
                     terminal.println(textTable.text());
                 });
     }

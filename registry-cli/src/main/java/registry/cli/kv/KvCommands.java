@@ -1,7 +1,10 @@
 package registry.cli.kv;
 
+import static registry.cli.client.AgentConnection.decode;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.TextNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -11,9 +14,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import registry.api.KvPair;
 import registry.api.compat.GoBase64;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
@@ -55,7 +61,7 @@ public final class KvCommands {
                         terminal.println(
                                 isDetailed
                                         ? detailed(pair, flags)
-                                        : pair.path("Key").asText() + ":" + text(pair, flags));
+                                        : pair.key() + ":" + text(pair, flags));
                     });
             return;
         }
@@ -67,30 +73,39 @@ public final class KvCommands {
             terminal.printJson(keys || recurse ? found : found.path(0));
         } else if (keys) {
             found.forEach(name -> terminal.println(name.asText()));
-        } else if (flags.isOn("detailed")) {
-            terminal.println(detailed(found.path(0), flags));
+        } else {
+            print(decode(found.path(0), KvPair.class), flags, terminal);
+        }
+    }
+
+    private static void print(KvPair pair, Flags flags, Terminal terminal) {
+        if (flags.isOn("detailed")) {
+            terminal.println(detailed(pair, flags));
         } else if (flags.isOn("base64")) {
-            terminal.println(text(found.path(0), flags));
+            terminal.println(text(pair, flags));
         } else {
             // Write the raw bytes, because the value may be binary.
-            terminal.out().writeBytes(value(found.path(0)));
+            terminal.out().writeBytes(value(pair));
             terminal.println("");
         }
     }
 
-    private static String text(JsonNode pair, Flags flags) {
+    private static String text(KvPair pair, Flags flags) {
         return flags.isOn("base64")
                 ? Base64.getEncoder().encodeToString(value(pair))
                 : new String(value(pair), StandardCharsets.UTF_8);
     }
 
-    private static String detailed(JsonNode pair, Flags flags) {
-        var textTable = new TextTable(TextTable.WIDE);
-        for (String name : List.of("CreateIndex", "Flags", "Key", "LockIndex", "ModifyIndex")) {
-            textTable.row(name, pair.path(name).asText());
-        }
-        String session = pair.path("Session").asText("");
-        textTable.row("Session", session.isEmpty() ? "-" : session).row("Value", "");
+    private static String detailed(KvPair pair, Flags flags) {
+        var textTable =
+                new TextTable(TextTable.WIDE)
+                        .row("CreateIndex", Long.toString(pair.createIndex()))
+                        .row("Flags", Long.toUnsignedString(pair.flags()))
+                        .row("Key", pair.key())
+                        .row("LockIndex", Long.toString(pair.lockIndex()))
+                        .row("ModifyIndex", Long.toString(pair.modifyIndex()))
+                        .row("Session", holder(pair).orElse("-"))
+                        .row("Value", "");
         String value = text(pair, flags);
         return textTable.text() + (value.isEmpty() ? "" : " ".repeat(12) + value);
     }
@@ -190,9 +205,10 @@ public final class KvCommands {
                         out.print(
                                 "\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
                                         .formatted(
-                                                Terminal.escaped(pair.path("Key").toString()),
-                                                pair.path("Flags").asText("0")));
-                        out.print(pair.path("Value").asText("") + "\"\n\t}");
+                                                Terminal.escaped(
+                                                        new TextNode(pair.key()).toString()),
+                                                Long.toUnsignedString(pair.flags())));
+                        out.print(Base64.getEncoder().encodeToString(value(pair)) + "\"\n\t}");
                     });
         }
         terminal.println(delimiter.get().equals("[\n") ? "[]" : "\n]");
@@ -279,14 +295,13 @@ public final class KvCommands {
      * Streams the entries under a prefix one at a time, because the whole response may not fit in
      * memory.
      */
-    private static void forEachEntry(
-            AgentConnection agent, String prefix, Consumer<JsonNode> pairs) {
+    private static void forEachEntry(AgentConnection agent, String prefix, Consumer<KvPair> pairs) {
         Response response =
                 agent.download(
                         READ_FAILED,
                         path(prefix),
                         new UrlQuery().add("recurse", ""),
-                        new JsonArraySplitter(json -> pairs.accept(Json.tree(json))));
+                        new JsonArraySplitter(json -> pairs.accept(decode(json, KvPair.class))));
         if (response.status() != 404) {
             agent.requireOk(READ_FAILED, response);
         }
@@ -314,8 +329,13 @@ public final class KvCommands {
         return UrlQuery.path("/v1/kv/", key);
     }
 
-    /** Returns the decoded value of an entry. A null value is returned as an empty array. */
-    public static byte[] value(JsonNode pair) {
-        return Base64.getDecoder().decode(pair.path("Value").asText(""));
+    /** Returns the value of an entry. A null value is returned as an empty array. */
+    public static byte[] value(KvPair pair) {
+        return Objects.requireNonNullElse(pair.value(), new byte[0]);
+    }
+
+    /** Returns the ID of the session that has locked an entry. */
+    public static Optional<String> holder(KvPair pair) {
+        return Optional.ofNullable(pair.session()).filter(id -> !id.isEmpty());
     }
 }

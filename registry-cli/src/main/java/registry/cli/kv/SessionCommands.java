@@ -1,10 +1,13 @@
 package registry.cli.kv;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import static registry.cli.client.AgentConnection.decode;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import registry.api.KvPair;
+import registry.api.Session;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
@@ -20,21 +23,24 @@ public final class SessionCommands {
         agent.show(
                 "Error listing sessions",
                 "/v1/session/list",
+                Session[].class,
                 sessions -> {
                     var query = new UrlQuery().add("recurse", "").add("locked", "");
                     Map<String, List<String>> held = new HashMap<>();
-                    for (JsonNode pair : KvCommands.find(agent, "", query)) {
-                        held.computeIfAbsent(pair.path("Session").asText(), id -> new ArrayList<>())
-                                .add(pair.path("Key").asText());
+                    for (KvPair pair : decode(KvCommands.find(agent, "", query), KvPair[].class)) {
+                        KvCommands.holder(pair)
+                                .ifPresent(id ->
+                                        held.computeIfAbsent(id, _ -> new ArrayList<>())
+                                                .add(pair.key()));
                     }
                     var table = new TextTable(2).row("ID", "Name", "Node", "TTL", "Holds");
-                    for (JsonNode session : sessions) {
-                        String id = session.path("ID").asText();
+                    for (Session session : sessions) {
+                        String id = session.id();
                         table.row(
                                 id,
-                                session.path("Name").asText(),
-                                session.path("Node").asText(),
-                                session.path("TTL").asText(),
+                                session.name(),
+                                session.node(),
+                                session.ttl(),
                                 String.join(", ", held.getOrDefault(id, List.of())));
                     }
                     terminal.println(table.text());

@@ -1,7 +1,9 @@
 package registry.cli.lock;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
+import java.util.Optional;
+import registry.api.KvPair;
+import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
 import registry.common.client.UrlQuery;
 
@@ -24,12 +26,8 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
         long index = 0;
         while (true) {
             LockSession.Pairs read = session.read(path, false, index);
-            JsonNode pair = read.list().path(0);
-            if (!pair.isMissingNode() && !LockSession.hasFlags(pair, FLAGS)) {
-                throw new CommandException("Existing key does not match lock use");
-            }
-            String holder = pair.path("Session").asText();
-            if (!holder.isEmpty() && !holder.equals(session.id())) {
+            read.first().ifPresent(KeyLock::requireLockFlags);
+            if (holder(read).filter(id -> !id.equals(session.id())).isPresent()) {
                 onBusy.run();
                 index = read.index();
                 continue;
@@ -54,8 +52,8 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
     public void awaitLoss() throws InterruptedException {
         session.awaitLockLoss(index -> {
             LockSession.Pairs read = session.read(path, false, index);
-            String holder = read.list().path(0).path("Session").asText();
-            return holder.equals(session.id()) && !session.hasEnded() ? read.index() : -1;
+            boolean isHeld = holder(read).equals(Optional.of(session.id()));
+            return isHeld && !session.hasEnded() ? read.index() : -1;
         });
     }
 
@@ -67,15 +65,23 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
 
     @Override
     public boolean cleanUp() {
-        JsonNode pair = session.read(path, false, 0).list().path(0);
-        if (pair.isMissingNode()) {
+        KvPair pair = session.read(path, false, 0).first().orElse(null);
+        if (pair == null) {
             return true;
         }
+        requireLockFlags(pair);
+        return KvCommands.holder(pair).isEmpty()
+                && session.delete(
+                        path, new UrlQuery().add("cas", Long.toString(pair.modifyIndex())));
+    }
+
+    private static Optional<String> holder(LockSession.Pairs read) {
+        return read.first().flatMap(KvCommands::holder);
+    }
+
+    private static void requireLockFlags(KvPair pair) {
         if (!LockSession.hasFlags(pair, FLAGS)) {
             throw new CommandException("Existing key does not match lock use");
         }
-        return pair.path("Session").asText().isEmpty()
-                && session.delete(
-                        path, new UrlQuery().add("cas", pair.path("ModifyIndex").asText()));
     }
 }

@@ -1,13 +1,16 @@
 package registry.cli.lock;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import static registry.cli.client.AgentConnection.decode;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.Json;
+import registry.api.KvPair;
+import registry.api.Session;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.common.client.RegistryClient.Response;
@@ -80,7 +83,7 @@ final class LockSession implements AutoCloseable {
         }
         String errorPrefix = "Lock acquisition failed: failed to create session";
         Response response = agent.putJson(errorPrefix, "/v1/session/create", session);
-        String id = Json.tree(response.body()).path("ID").asText();
+        String id = decode(response.body(), Session.class).id();
         return new LockSession(agent, id, retries, startNanos);
     }
 
@@ -141,7 +144,11 @@ final class LockSession implements AutoCloseable {
     // KV operations used by the lock implementations.
 
     /** The result of a KV read: the index for the next blocking query, and the entries. */
-    record Pairs(long index, JsonNode list) {}
+    record Pairs(long index, List<KvPair> list) {
+        Optional<KvPair> first() {
+            return list.stream().findFirst();
+        }
+    }
 
     Pairs read(String path, boolean recurse, long index) {
         var urlQuery =
@@ -152,10 +159,11 @@ final class LockSession implements AutoCloseable {
                         .addIf(index != 0, "wait", BLOCKING_WAIT);
         Response response = agent.send("failed to read lock", "GET", path, urlQuery, new byte[0]);
         if (response.status() == 404) {
-            return new Pairs(response.index().orElse(0), Json.mapper().createArrayNode());
+            return new Pairs(response.index().orElse(0), List.of());
         }
         agent.requireOk("failed to read lock", response);
-        return new Pairs(response.index().orElse(0), Json.tree(response.body()));
+        return new Pairs(
+                response.index().orElse(0), List.of(decode(response.body(), KvPair[].class)));
     }
 
     /** A query that checks whether the lock is still held. */
@@ -206,8 +214,8 @@ final class LockSession implements AutoCloseable {
                 .contains("true");
     }
 
-    static boolean hasFlags(JsonNode pair, String flags) {
-        return pair.path("Flags").bigIntegerValue().toString().equals(flags);
+    static boolean hasFlags(KvPair pair, String flags) {
+        return Long.toUnsignedString(pair.flags()).equals(flags);
     }
 
     /** Destroys the session. If the request fails, the session expires after twice its TTL. */

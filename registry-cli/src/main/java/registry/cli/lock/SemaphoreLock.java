@@ -1,11 +1,12 @@
 package registry.cli.lock;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.UncheckedIOException;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
+import registry.api.KvPair;
 import registry.api.json.Json;
 import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
@@ -44,15 +45,18 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
      */
     private record View(long index, long lockIndex, Set<String> holders, Set<String> contenders) {}
 
+    /** The value of the {@code .lock} key, in the format of Consul's clients. */
+    private record Content(int limit, Map<String, Boolean> holders) {}
+
     private View view(long index) {
         LockSession.Pairs read = session.read(KvCommands.path(prefix), true, index);
-        JsonNode lock = null;
+        KvPair lock = null;
         var contenders = new HashSet<String>();
-        for (JsonNode pair : read.list()) {
-            if (pair.path("Key").asText().equals(prefix + LockCommand.LOCK)) {
+        for (KvPair pair : read.list()) {
+            if (pair.key().equals(prefix + LockCommand.LOCK)) {
                 lock = pair;
-            } else if (!pair.path("Session").asText().isEmpty()) {
-                contenders.add(pair.path("Session").asText());
+            } else {
+                KvCommands.holder(pair).ifPresent(contenders::add);
             }
         }
         if (lock == null) {
@@ -61,30 +65,28 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
         if (!LockSession.hasFlags(lock, FLAGS)) {
             throw new CommandException("Existing key does not match semaphore use");
         }
-        JsonNode content = content(lock);
-        int storedLimit = content.path("Limit").asInt();
+        Content content = content(lock);
+        int storedLimit = content.limit();
         if (storedLimit != limit) {
             throw new CommandException(
                     "semaphore limit conflict (lock: %d, local: %d)".formatted(storedLimit, limit));
         }
-        var holders = new TreeSet<String>();
-        content.path("Holders").fieldNames().forEachRemaining(holders::add);
+        var holders = new TreeSet<>(content.holders().keySet());
         holders.retainAll(contenders);
-        return new View(read.index(), lock.path("ModifyIndex").asLong(), holders, contenders);
+        return new View(read.index(), lock.modifyIndex(), holders, contenders);
     }
 
-    private static JsonNode content(JsonNode lock) {
+    private static Content content(KvPair lock) {
         try {
-            return Json.tree(KvCommands.value(lock));
+            return Json.read(KvCommands.value(lock), Content.class);
         } catch (UncheckedIOException e) {
             throw new CommandException("failed to decode lock: " + e.getMessage());
         }
     }
 
     private boolean write(Set<String> holders, long lockIndex) {
-        ObjectNode content = Json.mapper().createObjectNode().put("Limit", limit);
-        ObjectNode list = content.putObject("Holders");
-        holders.forEach(holder -> list.put(holder, true));
+        var content =
+                new Content(limit, holders.stream().collect(Collectors.toMap(id -> id, _ -> true)));
         return session.write(
                 lockPath(),
                 new UrlQuery().add("cas", Long.toString(lockIndex)).add("flags", FLAGS),

@@ -3,19 +3,20 @@ package registry.cli.testcluster;
 import static registry.cli.testcluster.Deadline.require;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import registry.agent.TestCommandReader.Command;
 import registry.api.HealthCheck;
+import registry.api.Member;
+import registry.api.Node;
+import registry.api.RaftConfiguration;
+import registry.api.RaftConfiguration.RaftServer;
+import registry.api.json.Json;
 import registry.cli.testcluster.ClusterLayout.Listener;
 
 /** Finds the leader of a test cluster, and waits until the agents have reacted to a change. */
 record ClusterObserver(List<TestAgent> agents) {
-    /** The {@code Status} of an alive member in {@code /v1/agent/members}. */
-    private static final int ALIVE = 1;
-
     /** Returns the running agents on the same side of the partition as the given agent. */
     List<TestAgent> reachableFrom(TestAgent agent) {
         return agents.stream()
@@ -45,8 +46,7 @@ record ClusterObserver(List<TestAgent> agents) {
     }
 
     private boolean hasMajority(TestAgent leader) throws IOException, InterruptedException {
-        List<String> voters =
-                leader.get("/v1/status/peers").valueStream().map(JsonNode::asText).toList();
+        List<String> voters = leader.list("/v1/status/peers", String[].class);
         int missingVotes = voters.size() / 2;
         for (TestAgent agent : reachableFrom(leader)) {
             boolean isOtherVoter = agent != leader && voters.contains(agent.address(Listener.RPC));
@@ -114,7 +114,7 @@ record ClusterObserver(List<TestAgent> agents) {
     }
 
     private void requireAliveMembers(TestAgent agent) throws IOException, InterruptedException {
-        JsonNode members = agent.get("/v1/agent/members");
+        List<Member> members = members(agent);
         for (TestAgent other : reachableFrom(agent)) {
             require(isAlive(members, other), "%s does not list %s as alive", agent, other);
         }
@@ -136,16 +136,20 @@ record ClusterObserver(List<TestAgent> agents) {
 
     private void requireCurrentIdentities(TestAgent leader)
             throws IOException, InterruptedException {
-        JsonNode nodes = leader.get("/v1/catalog/nodes");
-        JsonNode peers = leader.get("/v1/operator/raft/configuration").path("Servers");
+        List<Node> nodes = leader.list("/v1/catalog/nodes", Node[].class);
+        JsonNode configuration = leader.get("/v1/operator/raft/configuration");
+        List<RaftServer> peers =
+                Json.mapper().treeToValue(configuration, RaftConfiguration.class).servers();
         for (TestAgent agent : reachableFrom(leader)) {
             String id = nodeId(agent);
             require(
-                    !find(nodes, "ID", id).isMissingNode(),
+                    nodes.stream().anyMatch(node -> node.id().equals(id)),
                     "%s has not registered its node",
                     agent);
             require(
-                    !agent.isServer() || find(peers, "ID", id).path("Voter").asBoolean(),
+                    !agent.isServer()
+                            || peers.stream()
+                                    .anyMatch(peer -> peer.id().equals(id) && peer.voter()),
                     "%s is not a voter",
                     agent);
         }
@@ -156,7 +160,7 @@ record ClusterObserver(List<TestAgent> agents) {
     void requireFailed(TestAgent failed, TestAgent leader)
             throws IOException, InterruptedException {
         for (TestAgent agent : reachableFrom(leader)) {
-            JsonNode members = agent.get("/v1/agent/members");
+            List<Member> members = members(agent);
             require(!isAlive(members, failed), "%s still lists %s as alive", agent, failed);
         }
         require(
@@ -167,27 +171,28 @@ record ClusterObserver(List<TestAgent> agents) {
 
     private static List<String> passingNodes(TestAgent agent)
             throws IOException, InterruptedException {
-        return agent.get("/v1/health/state/passing")
-                .valueStream()
-                .filter(check -> check.path("CheckID").asText().equals(HealthCheck.SERF_HEALTH))
-                .map(check -> check.path("Node").asText())
+        return agent.list("/v1/health/state/passing", HealthCheck[].class).stream()
+                .filter(check -> check.checkId().equals(HealthCheck.SERF_HEALTH))
+                .map(HealthCheck::node)
                 .toList();
     }
 
-    private static boolean isAlive(JsonNode members, TestAgent agent) {
-        return find(members, "Name", agent.name()).path("Status").asInt() == ALIVE;
+    private static List<Member> members(TestAgent agent) throws IOException, InterruptedException {
+        return agent.list("/v1/agent/members", Member[].class);
     }
 
-    /** Returns the first element whose field has the value, or a missing node. */
-    private static JsonNode find(JsonNode array, String field, String value) {
-        return array.valueStream()
-                .filter(element -> element.path(field).asText().equals(value))
-                .findFirst()
-                .orElse(MissingNode.getInstance());
+    private static Optional<Member> find(List<Member> members, TestAgent agent) {
+        return members.stream().filter(member -> member.name().equals(agent.name())).findFirst();
+    }
+
+    private static boolean isAlive(List<Member> members, TestAgent agent) {
+        return find(members, agent).filter(member -> member.status() == Member.ALIVE).isPresent();
     }
 
     /** Returns the node ID of a running agent. */
     static String nodeId(TestAgent agent) throws IOException, InterruptedException {
-        return find(agent.get("/v1/agent/members"), "Name", agent.name()).at("/Tags/id").asText();
+        return find(members(agent), agent)
+                .map(member -> member.tags().get("id"))
+                .orElseThrow(() -> new IOException(agent + " does not list itself as a member"));
     }
 }

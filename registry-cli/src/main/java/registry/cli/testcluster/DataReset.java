@@ -1,11 +1,14 @@
 package registry.cli.testcluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import registry.api.HealthCheck;
+import registry.api.NodeInfo;
+import registry.api.NodeService;
+import registry.api.PreparedQuery;
+import registry.api.Session;
 import registry.common.client.UrlQuery;
 
 /** Deletes the data that tests have created in a healthy cluster. ACL objects are kept. */
@@ -16,22 +19,24 @@ record DataReset(List<TestAgent> agents, TestAgent leader) {
     /** Deletes all keys, prepared queries, sessions, services, checks and external nodes. */
     void run() throws IOException, InterruptedException {
         leader.call("DELETE", "/v1/kv/?recurse");
-        for (JsonNode query : leader.get("/v1/query")) {
-            leader.call("DELETE", "/v1/query/" + query.path("ID").asText());
+        for (PreparedQuery query : leader.list("/v1/query", PreparedQuery[].class)) {
+            leader.call("DELETE", "/v1/query/" + query.id());
         }
-        for (JsonNode session : leader.get("/v1/session/list")) {
-            leader.call("PUT", "/v1/session/destroy/" + session.path("ID").asText());
+        for (Session session : leader.list("/v1/session/list", Session[].class)) {
+            leader.call("PUT", "/v1/session/destroy/" + session.id());
         }
         for (TestAgent agent : agents) {
             deregisterLocal(agent, "service");
             deregisterLocal(agent, "check");
         }
         // The remaining entries were registered directly in the catalog.
-        for (JsonNode node : leader.get("/v1/internal/ui/nodes")) {
-            String name = node.path("Node").asText();
+        for (NodeInfo node : leader.list("/v1/internal/ui/nodes", NodeInfo[].class)) {
+            String name = node.node();
             if (agents.stream().anyMatch(agent -> agent.name().equals(name))) {
-                deregister(name, "ServiceID", node.path("Services"), "ID");
-                deregister(name, "CheckID", node.path("Checks"), "CheckID");
+                deregister(
+                        name, "ServiceID", node.services().stream().map(NodeService::id).toList());
+                deregister(
+                        name, "CheckID", node.checks().stream().map(HealthCheck::checkId).toList());
             } else {
                 leader.call("PUT", "/v1/catalog/deregister", Map.of("Node", name));
             }
@@ -45,10 +50,9 @@ record DataReset(List<TestAgent> agents, TestAgent leader) {
         }
     }
 
-    private void deregister(String node, String requestField, JsonNode entries, String idField)
+    private void deregister(String node, String requestField, List<String> ids)
             throws IOException, InterruptedException {
-        for (JsonNode entry : entries) {
-            String id = entry.path(idField).asText();
+        for (String id : ids) {
             if (!BUILT_IN_IDS.contains(id)) {
                 leader.call(
                         "PUT", "/v1/catalog/deregister", Map.of("Node", node, requestField, id));

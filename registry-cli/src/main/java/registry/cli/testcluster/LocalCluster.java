@@ -10,6 +10,9 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import registry.agent.TestCommandReader.Command;
+import registry.api.CatalogNode;
+import registry.api.Session;
+import registry.api.json.Json;
 import registry.cli.testcluster.TestAgent.State;
 import registry.common.client.UrlQuery;
 
@@ -207,8 +210,10 @@ final class LocalCluster {
             throws IOException, InterruptedException {
         JsonNode local = agent.get("/v1/agent/services");
         JsonNode node = leader.get("/v1/catalog/node/" + agent.name());
-        for (var service : node.path("Services").properties()) {
-            String id = service.getKey();
+        if (node.isNull()) {
+            return;
+        }
+        for (String id : Json.mapper().treeToValue(node, CatalogNode.class).services().keySet()) {
             require(
                     id.equals("consul") || local.has(id),
                     "the catalog still lists service %s on %s",
@@ -263,8 +268,10 @@ final class LocalCluster {
 
     /** Invalidates a session. Destroying a session has the same effects as its expiration. */
     void expireSession(String id, Deadline deadline) throws InterruptedException {
-        JsonNode sessions = deadline.retry(() -> observer.requireLeader().get("/v1/session/list"));
-        if (!sessions.findValuesAsText("ID").contains(id)) {
+        List<Session> sessions =
+                deadline.retry(
+                        () -> observer.requireLeader().list("/v1/session/list", Session[].class));
+        if (sessions.stream().noneMatch(session -> session.id().equals(id))) {
             throw new ControlException(
                     ControlException.NOT_FOUND, "session \"" + id + "\" does not exist");
         }

@@ -224,6 +224,11 @@ final class TestAgent {
         return call("GET", path);
     }
 
+    /** Returns the elements of the array that a GET request returns. */
+    <T> List<T> list(String path, Class<T[]> type) throws IOException, InterruptedException {
+        return List.of(Json.mapper().treeToValue(get(path), type));
+    }
+
     /**
      * Sends a request to the agent's HTTP API and returns the JSON response.
      *

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.AclDenial;
 import registry.api.json.Strings;
 import registry.common.util.BoundedCache;
 
@@ -31,22 +32,6 @@ public final class AclDenials {
             new BoundedCache<>(MAX_BYTES);
 
     private AclDenials() {}
-
-    /**
-     * A summary of the requests in which one token lacked one permission.
-     *
-     * @param permission the missing permission, such as {@code key:write}
-     * @param rule a rule that would allow the requests
-     * @param count the number of requests, excluding those served from a cache
-     * @param secondsAgo the time since the latest request
-     */
-    public record Denial(
-            String accessorId,
-            String permission,
-            String name,
-            String rule,
-            long count,
-            long secondsAgo) {}
 
     /**
      * Records a missing permission. If the request was allowed anyway, the first occurrence is
@@ -86,13 +71,13 @@ public final class AclDenials {
     }
 
     /** Returns all recorded denials, most frequent first. */
-    public static List<Denial> all() {
+    public static List<AclDenial> all() {
         long now = System.nanoTime();
         return COUNTS.toMap().entrySet().stream()
                 .map(entry -> {
                     MissingPermission missing = entry.getKey();
                     Permission permission = missing.permission();
-                    return new Denial(
+                    return new AclDenial(
                             missing.accessor(),
                             permission.resource() + ":" + permission.access(),
                             permission.name(),
@@ -100,7 +85,7 @@ public final class AclDenials {
                             entry.getValue().count(),
                             TimeUnit.NANOSECONDS.toSeconds(now - entry.getValue().nanos()));
                 })
-                .sorted(Comparator.comparingLong(Denial::count).reversed())
+                .sorted(Comparator.comparingLong(AclDenial::count).reversed())
                 .toList();
     }
 }

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.AclDenial;
 import registry.api.ApiException;
 
 final class CompiledPolicyTest {
@@ -142,7 +143,7 @@ final class CompiledPolicyTest {
 
         assertThat(AclDenials.all())
                 .filteredOn(denial -> denial.accessorId().equals("warned"))
-                .extracting(AclDenials.Denial::rule)
+                .extracting(AclDenial::rule)
                 .containsExactlyInAnyOrder(
                         "key \"a\" { policy = \"write\" }",
                         "key_prefix \"b/\" { policy = \"write\" }");

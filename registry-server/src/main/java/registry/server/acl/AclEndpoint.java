@@ -16,6 +16,7 @@ import registry.api.AclGrants;
 import registry.api.AclReplication;
 import registry.api.AclRole;
 import registry.api.AclToken;
+import registry.api.AclTokenExpansion;
 import registry.api.ApiException;
 import registry.api.ErrorTexts;
 import registry.api.compat.RequestBodyDecoder;
@@ -409,17 +410,20 @@ public record AclEndpoint(
                         AclTables.tokens(state).stream()
                                 .filter(token ->
                                         matchesService(token, request.first("servicename")))
+                                .filter(token ->
+                                        matchesAuthMethod(token, request.first("authmethod")))
                                 .map(token -> AclObjects.toResponseJson(state, token))
                                 .filter(token -> matchesFilters(token, request))
                                 .map(token -> caller.allows(WRITE) ? token : hideSecret(token))
                                 .toList());
     }
 
+    private static boolean matchesAuthMethod(AclToken token, String method) {
+        return method.isEmpty() || method.equalsIgnoreCase(token.authMethod());
+    }
+
     private static boolean matchesFilters(ObjectNode token, ServerRequest request) {
-        String authMethod = request.first("authmethod");
-        return (authMethod.isEmpty()
-                        || authMethod.equalsIgnoreCase(token.path("AuthMethod").asText()))
-                && listContains(token, "Policies", "ID", request.first("policy"))
+        return listContains(token, "Policies", "ID", request.first("policy"))
                 && listContains(token, "Roles", "ID", request.first("role"));
     }
 
@@ -488,8 +492,10 @@ public record AclEndpoint(
             hideSecret(json);
         }
         if (request.has("expanded")) {
-            json.set("ExpandedPolicies", Json.mapper().valueToTree(tokens.policies(state, token)));
-            json.put("AgentACLDefaultPolicy", config.defaultPolicy().toString());
+            var expansion =
+                    new AclTokenExpansion(
+                            tokens.policies(state, token), config.defaultPolicy().toString());
+            json.setAll(Json.mapper().<ObjectNode>valueToTree(expansion));
         }
         return json;
     }

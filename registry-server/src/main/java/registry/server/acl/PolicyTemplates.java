@@ -12,6 +12,7 @@ import registry.api.AclGrants.NodeIdentity;
 import registry.api.AclGrants.ServiceIdentity;
 import registry.api.AclGrants.TemplatedPolicy;
 import registry.api.AclPolicy;
+import registry.api.AclPolicyTemplate;
 import registry.api.ApiException;
 import registry.common.acl.AccessLevel;
 import registry.common.acl.Resource;
@@ -56,18 +57,10 @@ public final class PolicyTemplates {
                             wildcardRule(Resource.SERVICE, AccessLevel.WRITE),
                             wildcardRule(Resource.KEY, AccessLevel.READ)));
 
-    /**
-     * A policy template as the API returns it.
-     *
-     * @param schema the JSON schema of the template's variables, or empty if there are none
-     */
-    public record Template(
-            String templateName, String schema, String template, String description) {}
-
     private PolicyTemplates() {}
 
-    public static SortedMap<String, Template> all() {
-        var all = new TreeMap<String, Template>();
+    public static SortedMap<String, AclPolicyTemplate> all() {
+        var all = new TreeMap<String, AclPolicyTemplate>();
         FIXED_TEMPLATES.keySet().forEach(name -> all.put(name, template(name, "", "")));
         String schema =
                 "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}},\"required\":[%s]}";
@@ -78,7 +71,7 @@ public final class PolicyTemplates {
         return all;
     }
 
-    private static Template template(String name, String schema, String variable) {
+    private static AclPolicyTemplate template(String name, String schema, String variable) {
         String purpose =
                 switch (name) {
                     case SERVICE -> "register a service and discover others";
@@ -89,7 +82,7 @@ public final class PolicyTemplates {
                     case "builtin/nomad-server" -> "run a Nomad server";
                     default -> "run a Nomad client";
                 };
-        return new Template(
+        return new AclPolicyTemplate(
                 name, schema, rules(name, variable), "Grants the permissions to " + purpose + ".");
     }
 
@@ -98,8 +91,8 @@ public final class PolicyTemplates {
      *
      * @throws ApiException BAD_REQUEST if there is none
      */
-    static Template named(String name) {
-        Template template = all().get(name);
+    static AclPolicyTemplate named(String name) {
+        AclPolicyTemplate template = all().get(name);
         if (template == null) {
             throw ApiException.badRequest(
                     "Invalid templated policy Name: %s, expected one of %s", name, all().keySet());

@@ -1,7 +1,6 @@
 package registry.server.health;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -9,7 +8,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -18,9 +16,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthCheck;
 import registry.api.Node;
+import registry.api.NodeInfo;
 import registry.api.NodeService;
 import registry.api.ServiceEntry;
-import registry.api.TxnResult;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.filter.Filter;
@@ -64,16 +62,6 @@ public final class UiEndpoint {
                             .with(RouteFlag.NAMESPACED),
                     ServerRoute.query("/v1/internal/ui/indexes", UiEndpoint::indexes)
                             .with(RouteFlag.NAMESPACED));
-
-    /** A node with its services and checks, but without its datacenter and indexes. */
-    private record NodeInfo(
-            String id,
-            String node,
-            String address,
-            @Nullable SortedMap<String, String> taggedAddresses,
-            @Nullable SortedMap<String, String> meta,
-            @JsonSerialize(contentConverter = TxnResult.NullTags.class) List<NodeService> services,
-            @JsonSerialize(contentConverter = TxnResult.NullTags.class) List<HealthCheck> checks) {}
 
     private static final String EXTERNAL_SOURCE = "external-source";
 

@@ -1,15 +1,19 @@
 package registry.server.operator;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
+import registry.api.AutopilotState;
+import registry.api.OperatorUsage;
+import registry.api.RaftConfiguration;
+import registry.api.RaftConfiguration.RaftServer;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.common.acl.AccessLevel;
@@ -23,8 +27,6 @@ import registry.server.autopilot.AutopilotHealth;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
 import registry.server.autopilot.AutopilotHealthMonitor;
 import registry.server.autopilot.AutopilotTable;
-import registry.server.autopilot.RaftConfiguration;
-import registry.server.autopilot.RaftConfiguration.RaftServer;
 import registry.server.catalog.CatalogTable;
 import registry.server.health.UiEndpoint;
 import registry.server.raft.Consensus;
@@ -52,13 +54,13 @@ public record OperatorEndpoint(
             ServerRoute.leaderQuery("GET", RAFT + "configuration", OperatorEndpoint::servers)
                     .with(RouteFlag.AGENT_HANDLER);
 
-    public static final ServerRoute<OperatorEndpoint> AUTOPILOT_HEALTH =
-            ServerRoute.leaderQuery("GET", AUTOPILOT + "health", OperatorEndpoint::health);
+    public static final ServerRoute<OperatorEndpoint> AUTOPILOT_STATE =
+            ServerRoute.leaderQuery("GET", AUTOPILOT + "state", OperatorEndpoint::state);
 
     public static final List<ServerRoute<OperatorEndpoint>> ROUTES =
             List.of(
                     RAFT_CONFIGURATION,
-                    AUTOPILOT_HEALTH,
+                    ServerRoute.leaderQuery("GET", AUTOPILOT + "health", OperatorEndpoint::health),
                     ServerRoute.write(
                                     "DELETE",
                                     RAFT + "peer",
@@ -79,7 +81,7 @@ public record OperatorEndpoint(
                             AUTOPILOT + "configuration",
                             OperatorEndpoint::setConfiguration,
                             "cas"),
-                    ServerRoute.leaderQuery("GET", AUTOPILOT + "state", OperatorEndpoint::state),
+                    AUTOPILOT_STATE,
                     ServerRoute.leaderQuery("GET", "/v1/operator/usage", OperatorEndpoint::usage));
 
     private static final String RAFT_PROTOCOL_VERSION = "3";
@@ -164,25 +166,13 @@ public record OperatorEndpoint(
      */
     ApiResponse usage(State state, Authorizer caller, ServerRequest request) {
         requireAccessOnLeader(caller, AccessLevel.READ);
-        ObjectNode counts = Json.mapper().valueToTree(UiEndpoint.count(state));
-        counts.remove("KvEntries");
-        counts.putObject("ConnectServiceInstances");
-        // The built-in consul service is not billable.
-        int consulInstances = CatalogTable.instancesOf(state, "consul").size();
-        counts.put(
-                "BillableServiceInstances",
-                counts.path("ServiceInstances").asInt() - consulInstances);
+        UiEndpoint.Counts all = UiEndpoint.count(state);
+        int billable = all.serviceInstances() - CatalogTable.instancesOf(state, "consul").size();
+        var counts =
+                new OperatorUsage.Counts(
+                        all.nodes(), all.services(), all.serviceInstances(), Map.of(), billable);
         return ApiResponse.json(
-                request,
-                Map.of(
-                        "Usage",
-                        Map.of(datacenter, counts),
-                        "Index",
-                        state.index(),
-                        "LastContact",
-                        0,
-                        "KnownLeader",
-                        true));
+                request, new OperatorUsage(Map.of(datacenter, counts), state.index(), 0, true));
     }
 
     ApiResponse configuration(State state, Authorizer caller, ServerRequest request) {
@@ -238,28 +228,40 @@ public record OperatorEndpoint(
     ApiResponse state(State state, Authorizer caller, ServerRequest request) {
         requireAccessOnLeader(caller, AccessLevel.READ);
         AutopilotHealth health = autopilot.health();
-        ObjectNode response = Json.mapper().createObjectNode();
-        response.put("Healthy", health.healthy());
-        response.put("FailureTolerance", health.failureTolerance());
-        response.put("OptimisticFailureTolerance", health.failureTolerance());
-        response.put("Leader", "");
-        ObjectNode rows = response.putObject("Servers");
-        ArrayNode voters = response.putArray("Voters");
+        String leader = "";
+        var servers = new TreeMap<String, AutopilotState.Server>();
+        var voters = new ArrayList<String>();
         for (ServerHealth server : health.servers()) {
-            ObjectNode row = Json.mapper().valueToTree(server);
-            row.remove(List.of("Leader", "Voter"));
-            row.set("NodeStatus", row.remove("Status"));
-            row.put("Status", server.leader() ? "leader" : server.voter() ? "voter" : "non-voter");
-            row.put("NodeType", "voter");
-            row.put("ReadReplica", false);
-            rows.set(server.id(), row);
+            servers.put(server.id(), stateOf(server));
             if (server.leader()) {
-                response.put("Leader", server.id());
+                leader = server.id();
             }
             if (server.voter()) {
                 voters.add(server.id());
             }
         }
-        return ApiResponse.json(request, response);
+        int tolerance = health.failureTolerance();
+        return ApiResponse.json(
+                request,
+                new AutopilotState(
+                        health.healthy(), tolerance, tolerance, leader, servers, voters));
+    }
+
+    private static AutopilotState.Server stateOf(ServerHealth server) {
+        return new AutopilotState.Server(
+                server.id(),
+                server.name(),
+                server.address(),
+                server.version(),
+                server.lastContact(),
+                server.lastTerm(),
+                server.lastIndex(),
+                server.healthy(),
+                server.stableSince(),
+                server.meta(),
+                server.status(),
+                server.leader() ? "leader" : server.voter() ? "voter" : "non-voter",
+                "voter",
+                false);
     }
 }

@@ -12,6 +12,8 @@ import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteHandler;
 import registry.agent.http.route.RouteTable;
 import registry.api.Member;
+import registry.api.RaftConfiguration;
+import registry.api.RaftConfiguration.RaftServer;
 import registry.common.acl.Resource;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
@@ -19,8 +21,6 @@ import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.autopilot.RaftConfiguration;
-import registry.server.autopilot.RaftConfiguration.RaftServer;
 import registry.server.operator.OperatorEndpoint;
 import registry.server.operator.StatusEndpoint;
 

@@ -9,11 +9,11 @@ import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
+import registry.api.AclDenial;
 import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.common.acl.AclDenials;
-import registry.common.acl.AclDenials.Denial;
 import registry.common.acl.Resource;
 import registry.common.os.DurableFiles;
 import registry.rpc.ApiResponse;
@@ -62,9 +62,9 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
      * requests that were allowed only because the default policy is {@code warn}.
      */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
-        var all = new LinkedHashMap<List<String>, Denial>();
+        var all = new LinkedHashMap<List<String>, AclDenial>();
         Stream.concat(
-                        Stream.of(Json.read(query(AclEndpoint.DENIALS), Denial[].class)),
+                        Stream.of(Json.read(query(AclEndpoint.DENIALS), AclDenial[].class)),
                         AclDenials.all().stream())
                 .forEach(denial ->
                         all.putIfAbsent(List.of(denial.accessorId(), denial.rule()), denial));

@@ -1,6 +1,5 @@
 package registry.agent.http.local;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -12,6 +11,7 @@ import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
+import registry.api.KeyringPool;
 import registry.api.Member;
 import registry.api.compat.GoBool;
 import registry.api.compat.RequestBodyDecoder;
@@ -25,15 +25,6 @@ import registry.rpc.ApiResponse;
  */
 record KeyringRoutes(Membership membership, String datacenter) {
     private static final String PATH = "/v1/operator/keyring";
-
-    /** The keys of a gossip pool, each with the number of nodes that have it installed. */
-    record Pool(
-            @JsonProperty("WAN") boolean wan,
-            String datacenter,
-            String segment,
-            SortedMap<String, Integer> keys,
-            SortedMap<String, Integer> primaryKeys,
-            int numNodes) {}
 
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.read(Resource.KEYRING)).add("GET", PATH, this::list);
@@ -51,8 +42,8 @@ record KeyringRoutes(Membership membership, String datacenter) {
                 request, List.of(pool(true, servers, report), pool(false, report.nodes(), report)));
     }
 
-    private Pool pool(boolean wan, int nodes, KeyringReport report) {
-        return new Pool(
+    private KeyringPool pool(boolean wan, int nodes, KeyringReport report) {
+        return new KeyringPool(
                 wan,
                 datacenter,
                 "",

@@ -1,4 +1,4 @@
-package registry.server.autopilot;
+package registry.api;
 
 import java.util.List;
 
