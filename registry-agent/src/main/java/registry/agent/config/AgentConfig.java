@@ -205,28 +205,38 @@ public record AgentConfig(
      */
     public record Ui(boolean enabled, boolean readOnly, String dashboard, String docsUrl) {}
 
-    /**
-     * The DNS settings, as in Consul 1.9.8. Domains have no trailing dot. Each key in {@code
-     * serviceTtl} is a service name, a prefix followed by {@code *}, or {@code *} alone.
-     */
+    /** The DNS settings, as in Consul 1.9.8. Domains have no trailing dot. */
     public record Dns(
             List<String> addresses,
             String domain,
             String altDomain,
-            List<InetSocketAddress> recursors,
-            boolean randomRecursors,
-            Duration recursorTimeout,
-            boolean allowStale,
-            Duration maxStale,
-            Duration nodeTtl,
-            SortedMap<String, Duration> serviceTtl,
+            Recursion recursion,
+            Staleness staleness,
+            Ttls ttls,
             boolean onlyPassing,
-            boolean enableTruncate,
-            boolean disableCompression,
+            ResponseSize responseSize,
             boolean nodeMetaTxt,
-            int udpAnswerLimit,
-            int addressLimit,
-            Soa soa) {}
+            Soa soa) {
+        /** The servers that resolve names outside of the agent's domains. */
+        public record Recursion(
+                List<InetSocketAddress> servers, boolean randomOrder, Duration timeout) {}
+
+        /** The values of {@code allow_stale} and {@code max_stale}. */
+        public record Staleness(boolean allowed, Duration max) {}
+
+        /**
+         * The TTLs of records. Each key in {@code services} is a service name, a prefix followed by
+         * {@code *}, or {@code *} alone.
+         */
+        public record Ttls(Duration node, SortedMap<String, Duration> services) {}
+
+        /** The settings that determine the size of a response. */
+        public record ResponseSize(
+                int udpAnswerLimit,
+                boolean enableTruncate,
+                int addressLimit,
+                boolean disableCompression) {}
+    }
 
     /**
      * The settings for federation with other datacenters. {@code primary} is the datacenter from

@@ -203,8 +203,8 @@ record AuthoritativeAnswers(
         var response = new ResponseBuilder();
         int type = lookup.type();
         int answerLimit = lookup.sizeLimit().maxAnswers();
-        if (type != Type.SRV && config.dns().addressLimit() > 0) {
-            answerLimit = Math.min(answerLimit, config.dns().addressLimit());
+        if (type != Type.SRV && config.dns().responseSize().addressLimit() > 0) {
+            answerLimit = Math.min(answerLimit, config.dns().responseSize().addressLimit());
         }
         int maxAnswers = Math.min(answerLimit, lookup.sizeLimit().maxFittingAnswers(type));
         // To detect duplicates, store a key for each record instead of the record itself.
@@ -311,6 +311,6 @@ record AuthoritativeAnswers(
     }
 
     private long nodeTtl() {
-        return config.dns().nodeTtl().toSeconds();
+        return config.dns().ttls().node().toSeconds();
     }
 }

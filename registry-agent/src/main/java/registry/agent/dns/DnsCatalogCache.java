@@ -153,11 +153,11 @@ final class DnsCatalogCache {
      */
     long ttl(String service) {
         String name = service.toLowerCase(Locale.ROOT);
-        Duration exact = config.serviceTtl().get(name);
+        Duration exact = config.ttls().services().get(name);
         if (exact != null) {
             return exact.toSeconds();
         }
-        return config.serviceTtl().entrySet().stream()
+        return config.ttls().services().entrySet().stream()
                 .filter(entry -> entry.getKey().endsWith("*"))
                 .filter(entry ->
                         name.startsWith(entry.getKey().substring(0, entry.getKey().length() - 1)))
@@ -348,7 +348,7 @@ final class DnsCatalogCache {
     }
 
     private ApiResponse read(RpcRoute route, String name, Map<String, List<String>> params) {
-        if (!config.allowStale()) {
+        if (!config.staleness().allowed()) {
             return read(route, name, params, Consistency.DEFAULT);
         }
         ApiResponse reply = read(route, name, params, Consistency.STALE);
@@ -356,7 +356,7 @@ final class DnsCatalogCache {
     }
 
     private boolean isTooOld(ApiResponse reply) {
-        return reply.lastContactMillis() > config.maxStale().toMillis();
+        return reply.lastContactMillis() > config.staleness().max().toMillis();
     }
 
     private ApiResponse read(

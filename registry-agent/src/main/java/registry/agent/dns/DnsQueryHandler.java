@@ -59,9 +59,9 @@ final class DnsQueryHandler {
         catalog = new DnsCatalogCache(serverClient, this.config, mayBlock);
         recursors =
                 new Recursors(
-                        this.config.recursors(),
-                        this.config.randomRecursors(),
-                        this.config.recursorTimeout());
+                        this.config.recursion().servers(),
+                        this.config.recursion().randomOrder(),
+                        this.config.recursion().timeout());
         zones =
                 Stream.of(this.config.domain(), this.config.altDomain())
                         .distinct()
@@ -218,7 +218,8 @@ final class DnsQueryHandler {
         }
         var response = new ResponseBuilder();
         response.add(
-                new PTRRecord(question.getName(), DClass.IN, config.nodeTtl().toSeconds(), target));
+                new PTRRecord(
+                        question.getName(), DClass.IN, config.ttls().node().toSeconds(), target));
         return response;
     }
 

@@ -77,7 +77,9 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
                                 Math.min(clientMaxBytes, MAX_PUBLIC_UDP_BYTES),
                                 Math.max(queryBytes, HEADER_BYTES) * MAX_AMPLIFICATION);
         int maxAnswers =
-                opt == null ? Math.min(config.udpAnswerLimit(), MAX_UDP_ANSWERS) : MAX_TCP_ANSWERS;
+                opt == null
+                        ? Math.min(config.responseSize().udpAnswerLimit(), MAX_UDP_ANSWERS)
+                        : MAX_TCP_ANSWERS;
         return new ResponseTruncator(allowedBytes, maxAnswers, allowedBytes < clientMaxBytes);
     }
 
@@ -99,8 +101,8 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
         while (true) {
             boolean truncated =
                     droppedAnswers
-                            ? alwaysSetsTc || config.enableTruncate()
-                            : response.exceedsAnswerLimit && config.enableTruncate();
+                            ? alwaysSetsTc || config.responseSize().enableTruncate()
+                            : response.exceedsAnswerLimit && config.responseSize().enableTruncate();
             byte[] wire = wire(message(query, response, keep, truncated, config), config);
             if (wire.length <= maxBytes) {
                 return wire;
@@ -130,7 +132,7 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
         }
         // Caching resolvers such as dnsmasq do not cache a response without the RA flag.
         boolean cacheable = response.authoritative && !truncated && isCacheable(response);
-        if (cacheable || !config.recursors().isEmpty()) {
+        if (cacheable || !config.recursion().servers().isEmpty()) {
             header.setFlag(Flags.RA);
         }
         if (queryHeader.getFlag(Flags.RD)) {
@@ -217,7 +219,9 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     }
 
     private static byte[] wire(Message message, AgentConfig.Dns config) {
-        return config.disableCompression() ? uncompressed(message) : message.toWire();
+        return config.responseSize().disableCompression()
+                ? uncompressed(message)
+                : message.toWire();
     }
 
     private static byte[] uncompressed(Message message) {

@@ -121,15 +121,15 @@ public final class GossipMembership implements Membership {
                 new RetryJoin(
                         InetAddress::getAllByName,
                         names,
-                        config.port(),
+                        config.endpoint().port(),
                         config.memberFile(),
                         config::isSelf);
         initialRecord =
                 new MemberRecord(
                         config.nodeId(),
                         config.nodeName(),
-                        IpAddresses.shortest(config.advertiseAddress()),
-                        config.port(),
+                        IpAddresses.shortest(config.endpoint().advertise()),
+                        config.endpoint().port(),
                         config.server(),
                         config.rpcPort(),
                         config.tags(),
@@ -254,12 +254,12 @@ public final class GossipMembership implements Membership {
      * @throws ListenException if the port is in use or the bind address does not exist on this host
      */
     private void checkPortAvailable() throws ListenException {
-        InetAddress address = config.bindAddress();
+        InetAddress address = config.endpoint().bind();
         try (var socket = new ServerSocket()) {
-            socket.bind(new InetSocketAddress(address, config.port()));
+            socket.bind(new InetSocketAddress(address, config.endpoint().port()));
         } catch (IOException e) {
             throw new ListenException(
-                    "ports.serf_lan", "tcp", address.getHostAddress(), config.port(), e);
+                    "ports.serf_lan", "tcp", address.getHostAddress(), config.endpoint().port(), e);
         }
     }
 
@@ -410,7 +410,8 @@ public final class GossipMembership implements Membership {
      */
     @Override
     public ProbeResult probe(Node target, String tokenDigest) {
-        int port = table.find(target.node()).map(MemberRecord::port).orElse(config.port());
+        int port =
+                table.find(target.node()).map(MemberRecord::port).orElse(config.endpoint().port());
         InetAddress host;
         try {
             host = InetAddress.ofLiteral(target.address());
@@ -420,9 +421,9 @@ public final class GossipMembership implements Membership {
         IdentityProbe.Identity expected = identityInThisCluster(target.id(), tokenDigest);
         // Another member may have forged the port in the member record. Therefore, first probe the
         // target on the gossip port that this node uses itself.
-        if (port != config.port()
+        if (port != config.endpoint().port()
                 && IdentityProbe.send(
-                                new InetSocketAddress(host, config.port()),
+                                new InetSocketAddress(host, config.endpoint().port()),
                                 expected,
                                 config.keyring())
                         == ProbeResult.RUNNING) {

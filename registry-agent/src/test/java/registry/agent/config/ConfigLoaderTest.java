@@ -1080,7 +1080,8 @@ class ConfigLoaderTest {
         assertThat(config.addresses().tagged()).containsEntry("wan", "10.9.0.1");
         assertThat(config.http().addresses()).containsExactly("127.0.0.1", "10.0.0.1", "10.9.0.1");
         assertThat(config.dns().addresses()).containsExactly("10.9.0.1");
-        assertThat(config.dns().recursors()).containsExactly(new InetSocketAddress("10.9.0.1", 53));
+        assertThat(config.dns().recursion().servers())
+                .containsExactly(new InetSocketAddress("10.9.0.1", 53));
         assertThat(config.gossip().retryJoin()).containsExactly("10.0.0.1", "10.9.0.1");
     }
 

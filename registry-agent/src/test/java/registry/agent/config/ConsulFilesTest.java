@@ -180,7 +180,8 @@ class ConsulFilesTest {
                                 .file("f.hcl", "recursors = [\"localhost:5353\"]")
                                 .config()
                                 .dns()
-                                .recursors())
+                                .recursion()
+                                .servers())
                 .containsExactly(new InetSocketAddress("localhost", 5353));
     }
 

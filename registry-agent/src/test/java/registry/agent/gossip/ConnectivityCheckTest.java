@@ -44,8 +44,10 @@ class ConnectivityCheckTest {
     void bothNodesNameTheUnreachableAdvertisedAddress() throws IOException {
         int port = freePort();
         GossipConfig reachable = TestNode.config(node("n2", freePort(), port));
-        var advertisesOtherAddress =
-                TestConfigs.with(reachable, "advertiseAddress", InetAddress.ofLiteral("127.0.0.3"));
+        var endpoint =
+                TestConfigs.with(
+                        reachable.endpoint(), "advertise", InetAddress.ofLiteral("127.0.0.3"));
+        var advertisesOtherAddress = TestConfigs.with(reachable, "endpoint", endpoint);
         try (var n1 = start(node("n1", port));
                 var n2 = start(advertisesOtherAddress)) {
             awaitAll(List.of(n1, n2), 2);
@@ -55,7 +57,7 @@ class ConnectivityCheckTest {
                             assertThat(message)
                                     .startsWith(
                                             "advertised address is unreachable: n1 cannot connect to n2 at 127.0.0.3:"
-                                                    + reachable.port())
+                                                    + reachable.endpoint().port())
                                     .contains("set advertise_addr on n2"));
         }
     }

@@ -95,8 +95,9 @@ public record TestNode(
         GossipConfig config =
                 GossipConfig.of(DEFAULTS, node.id, tags, node.memberFile, node.keyring, false);
         config = TestConfigs.with(config, "nodeName", node.name);
-        config = TestConfigs.with(config, "bindAddress", bindAddress);
-        config = TestConfigs.with(config, "port", node.port);
+        var endpoint =
+                new GossipConfig.Endpoint(bindAddress, node.port, config.endpoint().advertise());
+        config = TestConfigs.with(config, "endpoint", endpoint);
         return TestConfigs.with(config, "options", options);
     }
 

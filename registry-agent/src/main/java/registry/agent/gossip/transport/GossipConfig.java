@@ -13,8 +13,6 @@ import registry.common.encryption.Keyring;
 /**
  * The gossip configuration of this node.
  *
- * @param bindAddress the address to listen on; the wildcard address means all interfaces
- * @param advertiseAddress the address at which other members reach this node
  * @param rpcPort the server RPC port, or 0 on a client agent
  * @param memberFile the file that stores the last known members across restarts, or null to store
  *     nothing
@@ -25,15 +23,21 @@ public record GossipConfig(
         String nodeId,
         String nodeName,
         boolean server,
-        InetAddress bindAddress,
-        InetAddress advertiseAddress,
-        int port,
+        Endpoint endpoint,
         int rpcPort,
         SortedMap<String, String> tags,
         AgentConfig.Gossip options,
         @Nullable Path memberFile,
         Keyring keyring,
         boolean hasAcls) {
+    /**
+     * The addresses and the port of the gossip protocol.
+     *
+     * @param bind the address to listen on; the wildcard address means all interfaces
+     * @param advertise the address at which other members reach this node
+     */
+    public record Endpoint(InetAddress bind, int port, InetAddress advertise) {}
+
     /**
      * Derives the gossip configuration from the agent configuration.
      *
@@ -51,9 +55,10 @@ public record GossipConfig(
                 nodeId,
                 config.node().name(),
                 config.node().server(),
-                InetAddress.ofLiteral(config.addresses().serfLan()),
-                InetAddress.ofLiteral(config.addresses().advertise()),
-                config.ports().serfLan(),
+                new Endpoint(
+                        InetAddress.ofLiteral(config.addresses().serfLan()),
+                        config.ports().serfLan(),
+                        InetAddress.ofLiteral(config.addresses().advertise())),
                 config.node().server() ? config.ports().server() : 0,
                 tags,
                 config.gossip(),
@@ -64,10 +69,10 @@ public record GossipConfig(
 
     /** Returns whether an address refers to this node's gossip port. */
     public boolean isSelf(InetSocketAddress other) {
-        return other.getPort() == port
-                && (advertiseAddress.equals(other.getAddress())
-                        || bindAddress.equals(other.getAddress())
-                        || (bindAddress.isAnyLocalAddress() && isLocal(other.getAddress())));
+        return other.getPort() == endpoint.port()
+                && (endpoint.advertise().equals(other.getAddress())
+                        || endpoint.bind().equals(other.getAddress())
+                        || (endpoint.bind().isAnyLocalAddress() && isLocal(other.getAddress())));
     }
 
     private static boolean isLocal(InetAddress address) {

@@ -71,10 +71,10 @@ public final class GossipTcp extends TCP {
 
     GossipTcp(GossipConfig config, GossipSockets sockets) {
         setSocketFactory(sockets);
-        setBindAddress(config.bindAddress());
-        setBindPort(config.port());
+        setBindAddress(config.endpoint().bind());
+        setBindPort(config.endpoint().port());
         setPortRange(0);
-        setExternalAddr(config.advertiseAddress());
+        setExternalAddr(config.endpoint().advertise());
         setBundlerType("no-bundler"); // Sending never blocks, so no sender thread is needed.
         // Handle messages on the reader thread, because the handler only decodes and queues them.
         setMessageProcessingPolicy("direct");

@@ -37,12 +37,12 @@ public final class GossipUdp implements AutoCloseable {
     GossipUdp(GossipConfig config, Consumer<ProtocolEvent> protocol) throws ListenException {
         this.cipher = new DatagramCipher(config.keyring());
         this.protocol = protocol;
-        InetAddress bind = config.bindAddress();
+        InetAddress bind = config.endpoint().bind();
         try {
-            socket = new DatagramSocket(config.port(), bind);
+            socket = new DatagramSocket(config.endpoint().port(), bind);
         } catch (IOException e) {
             throw new ListenException(
-                    "ports.serf_lan", "udp", bind.getHostAddress(), config.port(), e);
+                    "ports.serf_lan", "udp", bind.getHostAddress(), config.endpoint().port(), e);
         }
         receiver = Thread.ofPlatform().daemon().name("gossip-udp").start(this::receive);
     }

@@ -99,7 +99,7 @@ record AgentRoutes(
         debug.put("DNSAddrs", ports.dns() < 0 ? List.of() : urls(dns, ports.dns(), "tcp", "udp"));
         debug.put("DNSDomain", config.dns().domain() + ".");
         debug.put("DNSPort", ports.dns());
-        debug.put("DNSRecursors", config.dns().recursors());
+        debug.put("DNSRecursors", config.dns().recursion().servers());
         debug.put("GRPCPort", -1);
         debug.put("GRPCTLSPort", -1);
         debug.put("HTTPAddrs", urls(config.http().addresses(), ports.http(), "tcp"));

@@ -80,7 +80,8 @@ class GossipOverloadTest {
     }
 
     private static MemberRecord recordOf(GossipConfig config) {
-        return TestRecords.member(config.nodeName(), LOOPBACK.getHostAddress(), config.port());
+        return TestRecords.member(
+                config.nodeName(), LOOPBACK.getHostAddress(), config.endpoint().port());
     }
 
     private void handleSlowly(ProtocolAction.ForAgent action) {
