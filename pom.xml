@@ -7,7 +7,7 @@
   <version>0.9.0</version>
   <packaging>pom</packaging>
   <name>registry</name>
-  <description>A small Consul-compatible service registry on the JVM</description>
+  <description>A Consul-compatible service registry on the JVM</description>
 
   <licenses>
     <license>

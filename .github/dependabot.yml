@@ -7,7 +7,8 @@ updates:
     cooldown: {default-days: 7}
     commit-message: {prefix: build}
     groups:
-      maven: {update-types: [minor, patch]}
+      # Each JRaft upgrade needs its own review; see docs/internals/adr/0007-jraft-internals.md.
+      maven: {update-types: [minor, patch], exclude-patterns: ["com.alipay.sofa:*"]}
   - package-ecosystem: github-actions
     directory: /
     schedule: {interval: weekly}
