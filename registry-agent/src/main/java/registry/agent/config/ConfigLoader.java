@@ -113,12 +113,12 @@ public final class ConfigLoader {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
         loader.readAll();
         for (Bound<ServiceDefinition> service : loader.services.values()) {
-            ConfigException.throwIf(
-                    !service.problem().isEmpty(),
-                    "%s: %s: %s",
-                    service.source(),
-                    service.path(),
-                    service.problem());
+            if (service.problem().isPresent()) {
+                throw new ConfigException(
+                        "%s: %s: %s"
+                                .formatted(
+                                        service.source(), service.path(), service.problem().get()));
+            }
         }
         return loader.services.values().stream().map(Bound::definition).toList();
     }
@@ -240,7 +240,7 @@ public final class ConfigLoader {
     private Definitions runnableDefinitions() {
         var skipped = new TreeSet<String>(String.CASE_INSENSITIVE_ORDER);
         for (Bound<ServiceDefinition> service : services.values()) {
-            if (!service.problem().isEmpty()) {
+            if (service.problem().isPresent()) {
                 skipped.add(service.definition().id());
                 warnSkipped(service, "service \"%s\"".formatted(service.definition().id()));
             }
@@ -271,7 +271,8 @@ public final class ConfigLoader {
     private void warnSkipped(Bound<?> cause, String what) {
         warnings.add(
                 "%s: %s: %s is not registered: %s"
-                        .formatted(cause.source(), cause.path(), what, cause.problem()));
+                        .formatted(
+                                cause.source(), cause.path(), what, cause.problem().orElseThrow()));
     }
 
     /**

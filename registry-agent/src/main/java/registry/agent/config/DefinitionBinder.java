@@ -40,9 +40,9 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
      * A definition and its origin.
      *
      * @param path the location in the source, such as {@code services[0]}
-     * @param problem why the agent cannot run a definition that Consul accepts, or an empty string
+     * @param problem why the agent cannot run a definition that Consul accepts, if it cannot
      */
-    record Bound<T>(T definition, String source, String path, String problem) {}
+    record Bound<T>(T definition, String source, String path, Optional<String> problem) {}
 
     List<Bound<ServiceDefinition>> services(Settings root) {
         var services = new ArrayList<Bound<ServiceDefinition>>();
@@ -96,7 +96,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
 
     private <T> Bound<T> bind(T definition, String path, List<Rule> rules) {
         rejectIfInvalid(path, firstViolation(rules.stream().filter(Rule::failsLoad)));
-        return new Bound<>(definition, source, path, firstViolation(rules.stream()).orElse(""));
+        return new Bound<>(definition, source, path, firstViolation(rules.stream()));
     }
 
     /**
@@ -153,12 +153,12 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                                 .formatted(source, path, watch.type()));
                 continue;
             }
-            String problem = bind(watch, path, watch.rules().toList()).problem();
+            Optional<String> problem = bind(watch, path, watch.rules().toList()).problem();
             requireHandler(path, watch);
             if (problem.isEmpty()) {
                 watches.add(watch);
             } else {
-                warnings.accept("%s: %s is skipped: %s".formatted(source, path, problem));
+                warnings.accept("%s: %s is skipped: %s".formatted(source, path, problem.get()));
             }
         }
         return watches;

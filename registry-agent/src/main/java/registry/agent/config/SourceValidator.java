@@ -91,12 +91,11 @@ final class SourceValidator {
         for (Map.Entry<String, JsonNode> entry : raw.properties()) {
             Setting setting = section.keys().get(SettingsTable.normalizeKey(entry.getKey()));
             if (setting == null) {
-                String suggestion = SpellingSuggestions.of(entry.getKey(), section.keys().keySet());
-                unknown.add(
-                        join(path, entry.getKey())
-                                + (suggestion.isEmpty()
-                                        ? ""
-                                        : " (did you mean " + suggestion + "?)"));
+                String hint =
+                        SpellingSuggestions.of(entry.getKey(), section.keys().keySet())
+                                .map(" (did you mean %s?)"::formatted)
+                                .orElse("");
+                unknown.add(join(path, entry.getKey()) + hint);
             } else if (!entry.getValue().isNull()) {
                 String location = join(path, setting.name());
                 JsonNode value = value(location, entry.getValue(), setting.type());

@@ -2,6 +2,7 @@ package registry.agent.http;
 
 import java.io.InputStream;
 import java.net.InetAddress;
+import java.util.Optional;
 import java.util.function.UnaryOperator;
 import org.eclipse.jetty.http.HttpFields;
 import org.jspecify.annotations.Nullable;
@@ -109,28 +110,27 @@ final class RequestRouter {
         // The Host header is not allowed. Accept the request anyway if it has a valid ACL token,
         // because an attacker who uses DNS rebinding does not know any token.
         var rejected = new Immediate(ApiResponse.text(403, hostError));
-        String secret = tokens.isEnabled() ? sentToken(info) : "";
+        Optional<String> secret = tokens.isEnabled() ? sentToken(info) : Optional.empty();
         return secret.isEmpty()
                 ? rejected
                 : new RouteMatch.Deferred(() -> {
                     try {
-                        return tokens.authenticates(secret) ? route(info, path) : rejected;
+                        return tokens.authenticates(secret.get()) ? route(info, path) : rejected;
                     } catch (ApiException e) {
                         return new Immediate(ApiResponse.of(e));
                     }
                 });
     }
 
-    /**
-     * Returns the ACL token of a request, or an empty string if it has none or its query is
-     * malformed.
-     */
-    private static String sentToken(RequestInfo info) {
+    /** Returns the ACL token of a request, or empty if it has none or its query is malformed. */
+    private static Optional<String> sentToken(RequestInfo info) {
         try {
             QueryString query = QueryString.parse(info.query);
-            return query == null ? "" : RequestTokenParser.parse(query, info.headers);
+            return Optional.ofNullable(query)
+                    .map(parsed -> RequestTokenParser.parse(parsed, info.headers))
+                    .filter(secret -> !secret.isEmpty());
         } catch (ApiException tooManyParameters) {
-            return "";
+            return Optional.empty();
         }
     }
 

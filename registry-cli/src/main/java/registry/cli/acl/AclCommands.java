@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import registry.api.AclDenial;
 import registry.api.AclPolicy;
 import registry.api.AclReplication;
@@ -62,16 +63,16 @@ public final class AclCommands {
                                                 .strip()));
         String path = "/v1/acl/bootstrap";
         Response response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
-        String printedReason = "";
+        Optional<String> printedReason = Optional.empty();
         for (int i = 0;
                 i < MAX_BOOTSTRAP_RETRIES && response.text().contains(ErrorTexts.NO_LEADER);
                 i++) {
             if (i == 0) {
                 terminal.printError("Waiting for the servers to elect a leader ...");
             }
-            String reason = agent.noLeaderReason();
-            if (!reason.isEmpty() && !reason.equals(printedReason)) {
-                terminal.printError(reason);
+            Optional<String> reason = agent.noLeaderReason();
+            if (reason.isPresent() && !reason.equals(printedReason)) {
+                terminal.printError(reason.get());
                 printedReason = reason;
             }
             Thread.sleep(RETRY_DELAY_MILLIS);

@@ -118,9 +118,11 @@ public final class ServiceListCommand {
         var names = new ArrayList<String>();
         agent.getJson(ERROR, "/v1/catalog/services").fieldNames().forEachRemaining(names::add);
         names.remove(name);
-        String similar = SpellingSuggestions.of(name, names);
+
         return "No instances of service \"%s\" found.".formatted(name)
-                + (similar.isEmpty() ? "" : " Did you mean \"%s\"?".formatted(similar));
+                + SpellingSuggestions.of(name, names)
+                        .map(" Did you mean \"%s\"?"::formatted)
+                        .orElse("");
     }
 
     private static void print(List<Instance> instances, Terminal terminal) {

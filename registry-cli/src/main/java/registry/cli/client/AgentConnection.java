@@ -385,17 +385,15 @@ public final class AgentConnection implements AutoCloseable {
         if (!response.text().contains(ErrorTexts.NO_LEADER)) {
             return "";
         }
-        String reason = noLeaderReason();
-        return reason.isEmpty() ? "" : "\n" + reason;
+        return noLeaderReason().map("\n"::concat).orElse("");
     }
 
-    /** Returns why the agent has no leader, or "" if it has one or does not know the reason. */
-    public String noLeaderReason() {
+    /** Returns why the agent has no leader, or empty if it has one or does not know the reason. */
+    public Optional<String> noLeaderReason() {
         return summary()
                 .filter(summary -> !summary.leader())
                 .flatMap(summary -> summary.problems().stream().findFirst())
-                .map(HealthSummary.Problem::describe)
-                .orElse("");
+                .map(HealthSummary.Problem::describe);
     }
 
     /**

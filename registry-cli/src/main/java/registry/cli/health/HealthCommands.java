@@ -7,6 +7,7 @@ import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import registry.api.HaproxyReport;
 import registry.api.HealthChange;
 import registry.api.HealthSummary;
@@ -161,14 +162,15 @@ public final class HealthCommands {
             diagnosis.lines().forEach(line -> line.print(terminal));
         }
         agent.warnIfNeedsToken(summary);
-        String similar = isFound ? "" : similarName(name, isNode, summary, agent);
-        if (!similar.isEmpty()) {
-            terminal.printError("Did you mean \"%s\"?".formatted(similar));
+        if (!isFound) {
+            similarName(name, isNode, summary, agent)
+                    .map("Did you mean \"%s\"?"::formatted)
+                    .ifPresent(terminal::printError);
         }
         return hasLeader ? state : State.DOWN;
     }
 
-    private static String similarName(
+    private static Optional<String> similarName(
             String name, boolean isNode, HealthSummary summary, AgentConnection agent) {
         var names = new ArrayList<String>();
         getOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery())

@@ -244,9 +244,7 @@ public final class CommandSpecs {
                         error.getMessage(),
                         program,
                         synopsis(name),
-                        error.suggestion().isEmpty()
-                                ? ""
-                                : "Did you mean %s?\n".formatted(error.suggestion()),
+                        error.suggestion().map("Did you mean %s?\n"::formatted).orElse(""),
                         helpHint(program + " " + name));
     }
 
@@ -257,15 +255,11 @@ public final class CommandSpecs {
      */
     public String unknownCommand(String program, String group, String word) {
         String parent = (program + " " + group).stripTrailing();
-        String suggestion = SpellingSuggestions.of(word, subcommands(group));
-        return "Unknown command \"%s %s\".\n%s%s"
-                .formatted(
-                        parent,
-                        word,
-                        suggestion.isEmpty()
-                                ? ""
-                                : "Did you mean \"%s %s\"?\n".formatted(parent, suggestion),
-                        helpHint(parent));
+        String hint =
+                SpellingSuggestions.of(word, subcommands(group))
+                        .map(similar -> "Did you mean \"%s %s\"?\n".formatted(parent, similar))
+                        .orElse("");
+        return "Unknown command \"%s %s\".\n%s%s".formatted(parent, word, hint, helpHint(parent));
     }
 
     /** Returns the first line of the help text of a command or group. */

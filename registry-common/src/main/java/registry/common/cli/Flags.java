@@ -7,7 +7,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import registry.api.compat.GoBool;
 import registry.api.duration.GoDuration;
 
@@ -52,23 +54,20 @@ public final class Flags {
 
     /** Thrown when the flags or arguments are invalid. */
     public static final class UsageException extends RuntimeException {
-        private final String suggestion;
+        private final @Nullable String suggestion;
 
         private UsageException(String message) {
-            this(message, "");
+            this(message, null);
         }
 
-        private UsageException(String message, String suggestion) {
+        private UsageException(String message, @Nullable String suggestion) {
             super(message, null, false, false);
             this.suggestion = suggestion;
         }
 
-        /**
-         * Returns the flag that the user probably meant, including its dash, or "" if there is
-         * none.
-         */
-        String suggestion() {
-            return suggestion;
+        /** Returns the flag that the user probably meant, including its dash. */
+        Optional<String> suggestion() {
+            return Optional.ofNullable(suggestion);
         }
     }
 
@@ -160,9 +159,9 @@ public final class Flags {
     }
 
     private UsageException unknownFlag(String name) {
-        String similar = SpellingSuggestions.of(name, known.keySet());
+        Optional<String> similar = SpellingSuggestions.of(name, known.keySet());
         return new UsageException(
-                "flag provided but not defined: -" + name, similar.isEmpty() ? "" : "-" + similar);
+                "flag provided but not defined: -" + name, similar.map("-"::concat).orElse(null));
     }
 
     private void accept(String name, Flag flag, String value) {

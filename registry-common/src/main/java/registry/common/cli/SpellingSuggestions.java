@@ -2,23 +2,23 @@ package registry.common.cli;
 
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.Optional;
 
 /** Suggests corrections for misspelled commands, flags and configuration keys. */
 public final class SpellingSuggestions {
     private SpellingSuggestions() {}
 
     /**
-     * Returns the known word with the smallest edit distance from {@code word}, or "" if none is
+     * Returns the known word with the smallest edit distance from {@code word}, or empty if none is
      * close.
      */
-    public static String of(String word, Collection<String> known) {
+    public static Optional<String> of(String word, Collection<String> known) {
         int maxDistance = word.length() < 3 ? 0 : word.length() < 6 ? 1 : 2;
         return known.stream()
                 .filter(each -> distance(word, each) <= maxDistance)
                 .min(
                         Comparator.comparingInt((String each) -> distance(word, each))
-                                .thenComparing(Comparator.naturalOrder()))
-                .orElse("");
+                                .thenComparing(Comparator.naturalOrder()));
     }
 
     /**

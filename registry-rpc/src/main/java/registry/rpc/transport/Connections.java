@@ -7,6 +7,7 @@ import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -238,8 +239,8 @@ final class Connections implements AutoCloseable {
         }
     }
 
-    String rejectionReason(InetAddress address) {
-        return rejectionReasons.getOrDefault(address, "");
+    Optional<String> rejectionReason(InetAddress address) {
+        return Optional.ofNullable(rejectionReasons.get(address));
     }
 
     private void tickLoop() {

@@ -280,7 +280,7 @@ public final class Transport implements AutoCloseable {
                 .map(address ->
                         connections.rejectionReason(
                                 IpAddresses.socketAddress(address).getAddress()))
-                .filter(reason -> !reason.isEmpty())
+                .flatMap(Optional::stream)
                 .findFirst();
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import static org.awaitility.Awaitility.await;
 
 import java.io.BufferedOutputStream;
@@ -97,6 +98,7 @@ class TransportKeysTest {
         PeerDialer peer = transport.dial("", echo(), () -> at, 100);
         await().untilAsserted(() ->
                 assertThat(transport.connections().rejectionReason(at.getAddress()))
+                        .get(STRING)
                         .contains(reason));
         assertThat(peer.connection()).isNull();
     }

@@ -3,6 +3,7 @@ package registry.rpc.transport;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -146,6 +147,7 @@ class TransportTlsTest {
     private void assertRejectedWithReason(PeerDialer peer, InetSocketAddress at, String reason) {
         await().untilAsserted(() ->
                 assertThat(clientTransport.connections().rejectionReason(at.getAddress()))
+                        .get(STRING)
                         .contains(reason));
         assertThat(peer.connection()).isNull();
         assertThat(requestCount).hasValue(0);

@@ -50,11 +50,12 @@ public final class MetadataValidator {
         }
         for (Map.Entry<String, String> pair :
                 meta == null ? Map.<String, String>of().entrySet() : meta.entrySet()) {
-            String error = validationError(pair.getKey(), pair.getValue(), maxValueLength);
-            if (!error.isEmpty()) {
+            Optional<String> error =
+                    validationError(pair.getKey(), pair.getValue(), maxValueLength);
+            if (error.isPresent()) {
                 return Optional.of(
                         "Couldn't load metadata pair ('%s', '%s'): %s"
-                                .formatted(pair.getKey(), pair.getValue(), error));
+                                .formatted(pair.getKey(), pair.getValue(), error.get()));
             }
         }
         return Optional.empty();
@@ -73,21 +74,21 @@ public final class MetadataValidator {
                 });
     }
 
-    private static String validationError(String key, String value, int maxValueLength) {
+    private static Optional<String> validationError(String key, String value, int maxValueLength) {
         if (key.isEmpty()) {
-            return "Key cannot be blank";
+            return Optional.of("Key cannot be blank");
         }
         if (!KEY.matcher(key).matches()) {
-            return "Key contains invalid characters";
+            return Optional.of("Key contains invalid characters");
         }
         if (key.length() > MAX_KEY_LENGTH) {
-            return "Key is too long (limit: " + MAX_KEY_LENGTH + " characters)";
+            return Optional.of("Key is too long (limit: " + MAX_KEY_LENGTH + " characters)");
         }
         if (key.startsWith(RESERVED_PREFIX)) {
-            return "Key prefix '" + RESERVED_PREFIX + "' is reserved for internal use";
+            return Optional.of("Key prefix '" + RESERVED_PREFIX + "' is reserved for internal use");
         }
         return value.length() > maxValueLength
-                ? "Value is too long (limit: " + maxValueLength + " characters)"
-                : "";
+                ? Optional.of("Value is too long (limit: " + maxValueLength + " characters)")
+                : Optional.empty();
     }
 }

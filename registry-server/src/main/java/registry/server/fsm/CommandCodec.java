@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import registry.api.json.Json;
 import registry.api.json.StrictJson;
 import registry.api.json.UnknownFieldException;
@@ -110,16 +111,14 @@ final class CommandCodec {
         return (byte) typeOf(op).code();
     }
 
-    /**
-     * Checks whether this build can read the header of a command. Returns an empty string if it
-     * can, and otherwise a description of the problem.
-     */
-    static String unreadable(byte[] command) {
+    /** Returns why this build cannot read the header of a command, or empty if it can. */
+    static Optional<String> unreadable(byte[] command) {
         if (command.length < HEADER_BYTES) {
-            return "truncated after " + command.length + " bytes";
+            return Optional.of("truncated after " + command.length + " bytes");
         }
         if (command[0] != VERSION) {
-            return "unsupported format version " + command[0] + ", expected " + VERSION;
+            return Optional.of(
+                    "unsupported format version " + command[0] + ", expected " + VERSION);
         }
         int code = command[1];
         if (code == GUARD_CODE) {
@@ -130,11 +129,13 @@ final class CommandCodec {
                     command.length == HEADER_BYTES ? 0 : Byte.toUnsignedInt(command[HEADER_BYTES]);
             int codePosition = HEADER_BYTES + ENVELOPE_BYTES - 1 + clientBytes;
             if (command.length <= codePosition) {
-                return "truncated after " + command.length + " bytes";
+                return Optional.of("truncated after " + command.length + " bytes");
             }
             code = command[codePosition];
         }
-        return BY_CODE.containsKey(code) ? "" : "unknown command type " + code;
+        return BY_CODE.containsKey(code)
+                ? Optional.empty()
+                : Optional.of("unknown command type " + code);
     }
 
     /** Returns the command inside a {@link GuardedOp}, or an empty array if it is truncated. */

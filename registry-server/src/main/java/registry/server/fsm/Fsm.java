@@ -93,9 +93,9 @@ public final class Fsm implements StateMachine {
 
     @Override
     public Object apply(long index, byte[] command) {
-        String unreadable = CommandCodec.unreadable(command);
-        if (!unreadable.isEmpty()) {
-            throw haltAtUnreadable(index, unreadable);
+        Optional<String> unreadable = CommandCodec.unreadable(command);
+        if (unreadable.isPresent()) {
+            throw haltAtUnreadable(index, unreadable.get());
         }
         checkHeapLimit();
         State before = store.current();

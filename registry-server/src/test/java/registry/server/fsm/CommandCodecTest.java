@@ -61,7 +61,7 @@ class CommandCodecTest {
             assertThat(CommandCodec.unreadable(command)).isEmpty();
             for (int length = 0; length < command.length; length++) {
                 // The header check must not throw for a command that is truncated at any position.
-                CommandCodec.unreadable(Arrays.copyOf(command, length));
+                var _ = CommandCodec.unreadable(Arrays.copyOf(command, length));
             }
         }
         Op<Boolean> write = write(KvWrite.Verb.SET, null, null);
@@ -71,7 +71,7 @@ class CommandCodecTest {
                         0,
                         0);
         unknown[18 + 1 + 1 + 20] = 77;
-        assertThat(CommandCodec.unreadable(unknown)).contains("unknown command type 77");
+        assertThat(CommandCodec.unreadable(unknown)).hasValue("unknown command type 77");
     }
 
     /**

@@ -144,7 +144,7 @@ class GoldenEncodingTest {
         assertThat(CommandCodec.encode(guarded, 2, 3)).isEqualTo(command);
         assertThat(CommandCodec.op(command)).isEqualTo(guarded);
         for (int length = 0; length < command.length - 10; length++) {
-            assertThat(CommandCodec.unreadable(Arrays.copyOf(command, length)))
+            assertThat(CommandCodec.unreadable(Arrays.copyOf(command, length)).orElseThrow())
                     .contains("truncated");
         }
     }

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -114,20 +115,27 @@ public final class KeyringManager implements AutoCloseable {
     }
 
     private KeyringResponse execute(KeyringRequest request) {
-        String error = keyring.isStrict() ? apply(request) : unavailableReason();
+        Optional<String> error =
+                keyring.isStrict() ? apply(request) : Optional.of(unavailableReason());
         if (request.op() != KeyringOp.LIST) {
             if (error.isEmpty()) {
                 log.info("updated gossip keyring: op={}", request.op());
             } else {
                 log.warn(
-                        "failed to update gossip keyring: op={} error=\"{}\"", request.op(), error);
+                        "failed to update gossip keyring: op={} error=\"{}\"",
+                        request.op(),
+                        error.get());
             }
         }
         return new KeyringResponse(
-                request.round(), node, error, keyring.isStrict() ? keyring.keys() : List.of());
+                request.round(),
+                node,
+                error.orElse(""),
+                keyring.isStrict() ? keyring.keys() : List.of());
     }
 
-    private String apply(KeyringRequest request) {
+    /** Applies a request to the local keyring, and returns the error if it fails. */
+    private Optional<String> apply(KeyringRequest request) {
         try {
             switch (request.op()) {
                 case LIST -> {}
@@ -135,9 +143,9 @@ public final class KeyringManager implements AutoCloseable {
                 case USE -> keyring.use(request.key());
                 case REMOVE -> keyring.remove(request.key());
             }
-            return "";
+            return Optional.empty();
         } catch (IllegalArgumentException | IOException e) {
-            return DurableFiles.explain(e);
+            return Optional.of(DurableFiles.explain(e));
         }
     }
 

@@ -8,6 +8,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,7 +75,7 @@ final class SnapshotRoutes {
         // unauthorized client before that client uploads the archive.
         restore.drop();
         Path file = DiskIo.call(this::createUploadFile);
-        String report;
+        Optional<String> report;
         try {
             InputStream upload = request.upload();
             DiskIo.run(() -> receive(upload, file));
@@ -88,18 +89,19 @@ final class SnapshotRoutes {
         } finally {
             deleteQuietly(file);
         }
-        return report.isEmpty() ? ApiResponse.empty(200) : ApiResponse.text(200, report + "\n");
+        return report.map(text -> ApiResponse.text(200, text + "\n"))
+                .orElse(ApiResponse.empty(200));
     }
 
     /**
      * If the file is a Consul snapshot, converts it in place and returns the import report.
-     * Otherwise leaves the file unchanged and returns an empty string.
+     * Otherwise leaves the file unchanged and returns empty.
      */
-    private String convertConsulSnapshot(Path file) {
+    private Optional<String> convertConsulSnapshot(Path file) {
         Path translated = Path.of(file + ".translated");
         try {
             if (!ConsulState.isAt(file)) {
-                return "";
+                return Optional.empty();
             }
             ConsulState.Imported imported = ConsulState.open(file).convert(datacenter);
             try (var out = new BufferedOutputStream(PrivateFiles.create(translated))) {
@@ -107,7 +109,7 @@ final class SnapshotRoutes {
             }
             Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
             log.info("converted Consul snapshot: {}", imported.report().text());
-            return imported.report().text();
+            return Optional.of(imported.report().text());
         } catch (IOException e) {
             throw ApiException.rejected(DurableFiles.explain(e));
         } finally {
