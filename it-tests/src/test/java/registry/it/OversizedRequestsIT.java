@@ -2,6 +2,7 @@ package registry.it;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.net.URLEncoder;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
@@ -34,10 +36,12 @@ final class OversizedRequestsIT {
 
     private static AgentProcess server;
     private static AgentProcess client;
+    private static int serverDnsPort;
 
     @BeforeAll
     static void start() throws Exception {
         int[] ports = Ports.free(5);
+        serverDnsPort = ports[1];
         server =
                 AgentProcess.agent()
                         .ports(ports)
@@ -120,6 +124,52 @@ final class OversizedRequestsIT {
                         .contains("unknown field");
             }
         }
+    }
+
+    /** Each check repeats its service's tags, so a few small writes make a huge response. */
+    @Test
+    void failsDnsQueryWhoseDataIsTooLargeToDecode() throws Exception {
+        List<String> tags =
+                IntStream.range(0, 4000).mapToObj(i -> WIDE + Integer.toString(i, 36)).toList();
+        var checks =
+                IntStream.range(0, 30)
+                        .mapToObj(i ->
+                                Map.of(
+                                        "CheckID",
+                                        "c" + i,
+                                        "Name",
+                                        "c",
+                                        "ServiceID",
+                                        "bloated",
+                                        "Status",
+                                        "passing"))
+                        .toList();
+        for (int i = 0; i < 7; i++) {
+            var entry =
+                    Map.of(
+                            "Node",
+                            "n" + i + "-external",
+                            "Address",
+                            "10.0.0.1",
+                            "Service",
+                            Map.of("Service", "bloated", "Tags", tags),
+                            "Checks",
+                            checks);
+            assertThat(
+                            server.client()
+                                    .put("/v1/catalog/register", Json.write(entry), TIMEOUT)
+                                    .text())
+                    .isEqualTo("true");
+        }
+        server.client().put("/v1/agent/token/dns", Json.write(Map.of("Token", ROOT)), TIMEOUT);
+
+        assertThat(server.client().get("/v1/health/service/bloated", TIMEOUT).body().length)
+                .as("the size of the response, which the server may buffer")
+                .isLessThan(7 << 20);
+        assertThatThrownBy(() -> Dns.addresses(serverDnsPort, "bloated.service.consul"))
+                .hasMessageStartingWith("DNS response code 2 ");
+        assertThat(Dns.addresses(serverDnsPort, "n0-external.node.consul"))
+                .containsExactly("10.0.0.1 0");
     }
 
     @Test

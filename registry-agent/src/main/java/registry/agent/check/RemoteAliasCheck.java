@@ -10,7 +10,7 @@ import registry.api.ApiException;
 import registry.api.CatalogNodeServices;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
-import registry.api.json.Json;
+import registry.common.limit.DecodingMemory;
 import registry.rpc.ApiResponse;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
@@ -55,7 +55,7 @@ final class RemoteAliasCheck implements Check {
                         reply,
                         body -> {
                             List<HealthCheck> checks =
-                                    List.of(Json.read(body, HealthCheck[].class));
+                                    List.of(DecodingMemory.read(body, HealthCheck[].class));
                             // The servers have already removed the checks that the token may not
                             // read.
                             return new Summary(
@@ -76,7 +76,8 @@ final class RemoteAliasCheck implements Check {
     }
 
     private static boolean isRegistered(byte[] nodeServices, String service) {
-        List<NodeService> services = Json.read(nodeServices, CatalogNodeServices.class).services();
+        List<NodeService> services =
+                DecodingMemory.read(nodeServices, CatalogNodeServices.class).services();
         return services != null
                 && services.stream().anyMatch(each -> each.id().equalsIgnoreCase(service));
     }

@@ -25,6 +25,7 @@ import registry.api.ServiceEntry;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.api.json.Strings;
+import registry.common.limit.DecodingMemory;
 import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
 import registry.common.util.BoundedCache;
@@ -178,7 +179,10 @@ final class DnsCatalogCache {
                 reply,
                 () -> {
                     var entries =
-                            new ArrayList<>(List.of(Json.read(reply.body(), ServiceEntry[].class)));
+                            new ArrayList<>(
+                                    List.of(
+                                            DecodingMemory.read(
+                                                    reply.body(), ServiceEntry[].class)));
                     entries.removeIf(DnsCatalogCache::isCritical);
                     return instances(entries, zone, ttl(service));
                 });
@@ -217,7 +221,7 @@ final class DnsCatalogCache {
             }
             throw e;
         }
-        QueryResponse response = Json.read(reply.body(), QueryResponse.class);
+        QueryResponse response = DecodingMemory.read(reply.body(), QueryResponse.class);
         long ttl =
                 response.dns().ttl().isEmpty()
                         ? ttl(response.service())
@@ -231,7 +235,8 @@ final class DnsCatalogCache {
                 new Key(CatalogEndpoint.NODE, name, ""),
                 reply,
                 () -> {
-                    JsonNode node = reply.found() ? Json.tree(reply.body()).get("Node") : null;
+                    JsonNode node =
+                            reply.found() ? DecodingMemory.tree(reply.body()).get("Node") : null;
                     return node == null || !node.isObject()
                             ? null
                             : Json.read(Json.write(node), Node.class);
@@ -253,7 +258,7 @@ final class DnsCatalogCache {
     boolean hasQueryBelow(String labels) {
         ApiResponse reply = read(QueryEndpoint.LIST, "");
         var names = new ArrayList<String>();
-        for (PreparedQuery query : Json.read(reply.body(), PreparedQuery[].class)) {
+        for (PreparedQuery query : DecodingMemory.read(reply.body(), PreparedQuery[].class)) {
             names.add(query.name());
         }
         return isSuffix(labels, names);
@@ -280,7 +285,7 @@ final class DnsCatalogCache {
                 () -> {
                     var names = new ArrayList<String>();
                     var byAddress = new HashMap<String, String>();
-                    for (Node node : Json.read(reply.body(), Node[].class)) {
+                    for (Node node : DecodingMemory.read(reply.body(), Node[].class)) {
                         names.add(node.node());
                         put(byAddress, node.address(), node.node());
                     }
@@ -300,7 +305,7 @@ final class DnsCatalogCache {
                 long startNanos = System.nanoTime();
                 ApiResponse nodes = read(UiEndpoint.NODES, "");
                 var names = new HashMap<String, String>();
-                for (NodeInfo node : Json.read(nodes.body(), NodeInfo[].class)) {
+                for (NodeInfo node : DecodingMemory.read(nodes.body(), NodeInfo[].class)) {
                     node.services()
                             .forEach(service -> put(names, service.address(), service.service()));
                 }

@@ -16,7 +16,7 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
-import registry.api.json.Json;
+import registry.common.limit.DecodingMemory;
 import registry.common.limit.MemoryBudget;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
@@ -85,11 +85,11 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
         return runner.start(() -> {
             ApiResponse services = fetch(query(CatalogEndpoint.NODE_SERVICES));
             ApiResponse checks = fetch(query(HealthEndpoint.NODE));
-            var view = Json.read(services.body(), NodeView.class);
+            var view = DecodingMemory.read(services.body(), NodeView.class);
             return new Entries(
                     view.node(),
                     Objects.requireNonNullElse(view.services(), List.of()),
-                    List.of(Json.read(checks.body(), HealthCheck[].class)),
+                    List.of(DecodingMemory.read(checks.body(), HealthCheck[].class)),
                     services.index(),
                     checks.index());
         });

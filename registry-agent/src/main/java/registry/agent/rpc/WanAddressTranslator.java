@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import registry.api.json.Json;
+import registry.common.limit.DecodingMemory;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
@@ -30,7 +31,7 @@ public record WanAddressTranslator(ServerClient serverClient) implements ServerC
         if (!response.found()) {
             return response;
         }
-        JsonNode body = Json.tree(response.body());
+        JsonNode body = DecodingMemory.tree(response.body());
         if (!isRemote && body.path("Failovers").asInt() == 0) {
             return response;
         }

@@ -10,10 +10,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import registry.agent.config.WatchDefinition;
+import registry.api.ApiException;
 import registry.api.compat.WatchJsonDefaults;
-import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
+import registry.common.limit.DecodingMemory;
 
 /**
  * The HTTP request that a watch sends, and the function that converts the response to the handler's
@@ -88,7 +89,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
     /**
      * Converts a response to the handler's input.
      *
-     * @throws IOException if the response is an error or is not valid JSON
+     * @throws IOException if the response is an error, is not valid JSON or is too large
      */
     JsonNode result(Response response) throws IOException {
         if (response.status() == 404 && type.startsWith("key")) {
@@ -101,9 +102,11 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
                             .formatted(response.status(), response.text()));
         }
         try {
-            return transform.apply(Json.tree(response.body()));
+            return transform.apply(DecodingMemory.tree(response.body()));
         } catch (UncheckedIOException e) {
             throw new IOException("the response is not valid JSON", e);
+        } catch (ApiException e) {
+            throw new IOException(e.text(), e);
         }
     }
 

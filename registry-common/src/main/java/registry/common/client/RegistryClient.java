@@ -3,7 +3,6 @@ package registry.common.client;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -11,10 +10,13 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +25,8 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.common.limit.DecodingMemory;
 import registry.common.tls.ClientTls;
 
 /**
@@ -154,7 +158,8 @@ public final class RegistryClient implements AutoCloseable {
      * @param pathAndQuery the percent-encoded target, starting with {@code /v1/}
      * @param timeout how long to wait for the response. For a blocking query, it must exceed the
      *     wait time plus the jitter, which is up to 1/16 of the wait time.
-     * @throws IOException if the agent is unreachable or the timeout expires
+     * @throws IOException if the agent is unreachable, the timeout expires, or the response does
+     *     not fit in {@link DecodingMemory}
      */
     public Response send(String method, String pathAndQuery, byte[] body, Duration timeout)
             throws IOException, InterruptedException {
@@ -288,30 +293,48 @@ public final class RegistryClient implements AutoCloseable {
             long deadline)
             throws IOException {
         boolean reusable = false;
-        try {
+        try (var memory = new DecodingMemory()) {
             connection.setSoTimeout(Math.clamp(readTimeout.toMillis(), 1, Integer.MAX_VALUE));
             write(request, connection.getOutputStream());
             Http1Response response =
                     Http1Response.read(new BufferedInputStream(connection.getInputStream()));
             agent.tls().markAccepted();
-            var body = new ByteArrayOutputStream();
-            OutputStream out = sink == null || response.code() != 200 ? body : sink;
+            List<byte[]> body = new ArrayList<>();
             InputStream in = response.body();
             var chunk = new byte[BUFFER_BYTES];
             for (int count = in.read(chunk); count >= 0; count = in.read(chunk)) {
-                out.write(chunk, 0, count);
+                if (sink != null && response.code() == 200) {
+                    sink.write(chunk, 0, count);
+                } else {
+                    reserve(memory, count);
+                    body.add(Arrays.copyOf(chunk, count));
+                }
                 if (System.nanoTime() - deadline > 0) {
                     throw new SocketTimeoutException("timed out reading the response body");
                 }
             }
             reusable = keepsConnections && response.isKeepAlive();
-            return new Response(response.code(), body.toByteArray(), response.headers());
+            return new Response(response.code(), concatenate(body), response.headers());
         } finally {
             if (reusable) {
                 idle.addLast(new IdleConnection(connection, System.nanoTime()));
             } else {
                 connection.close();
             }
+        }
+    }
+
+    private static byte[] concatenate(List<byte[]> chunks) {
+        var all = ByteBuffer.allocate(chunks.stream().mapToInt(chunk -> chunk.length).sum());
+        chunks.forEach(all::put);
+        return all.array();
+    }
+
+    private static void reserve(DecodingMemory memory, int bytes) throws IOException {
+        try {
+            memory.reserve(bytes);
+        } catch (ApiException e) {
+            throw new IOException(e.text(), e);
         }
     }
 

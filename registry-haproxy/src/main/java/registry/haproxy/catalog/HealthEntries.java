@@ -1,6 +1,10 @@
 package registry.haproxy.catalog;
 
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonStreamContext;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.util.JsonParserDelegate;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectReader;
@@ -9,11 +13,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
+import registry.common.limit.DecodingMemory;
 import registry.haproxy.config.LogSanitizer;
 
 /**
@@ -27,6 +34,11 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
 
     private static final ObjectReader READER =
             Json.mapper().reader().without(DeserializationFeature.ACCEPT_FLOAT_AS_INT);
+
+    /** The nesting depth of a check: in the checks of an entry in the array of entries. */
+    private static final int CHECK_DEPTH = 4;
+
+    private static final Set<String> USED_CHECK_FIELDS = Set.of("CheckID", "Status");
 
     /**
      * One instance.
@@ -44,14 +56,52 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
     }
 
     /**
-     * Parses a response.
+     * Parses a response. Of each check, only the ID and the status are kept.
      *
-     * @throws IOException if the body is not a JSON array
+     * @throws IOException if the body is not a JSON array, or is too large
      */
     static HealthEntries parse(byte[] body) throws IOException {
+        try (var memory = new DecodingMemory();
+                JsonParser parser = usedFields(body)) {
+            memory.reserveFor(parser);
+            return parseAll(body);
+        } catch (ApiException e) {
+            throw new IOException(e.text(), e);
+        } catch (JsonProcessingException e) {
+            throw new IOException("response is not valid JSON: " + e.getOriginalMessage(), e);
+        }
+    }
+
+    /** Returns a parser that skips the unused fields of checks, which are most of a response. */
+    private static JsonParser usedFields(byte[] body) throws IOException {
+        return new JsonParserDelegate(Json.mapper().createParser(body)) {
+            @Override
+            public @Nullable JsonToken nextToken() throws IOException {
+                while (delegate.nextToken() == JsonToken.FIELD_NAME
+                        && isUnused(delegate.getParsingContext())) {
+                    delegate.nextToken();
+                    delegate.skipChildren();
+                }
+                return delegate.currentToken();
+            }
+
+            @Override
+            public @Nullable String nextFieldName() throws IOException {
+                return nextToken() == JsonToken.FIELD_NAME ? currentName() : null;
+            }
+        };
+    }
+
+    private static boolean isUnused(JsonStreamContext field) {
+        return field.getNestingDepth() == CHECK_DEPTH
+                && "Checks".equals(field.getParent().getParent().getCurrentName())
+                && !USED_CHECK_FIELDS.contains(field.getCurrentName());
+    }
+
+    private static HealthEntries parseAll(byte[] body) throws IOException {
         Entry[] entries;
-        try {
-            entries = READER.readValue(body, Entry[].class);
+        try (JsonParser parser = usedFields(body)) {
+            entries = READER.readValue(parser, Entry[].class);
         } catch (JsonProcessingException e) {
             return parseEach(body);
         }
@@ -63,12 +113,10 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
     /** Binds each entry separately, which is slower but isolates the malformed ones. */
     private static HealthEntries parseEach(byte[] body) throws IOException {
         JsonNode list;
-        try {
-            list = READER.readTree(body);
-        } catch (JsonProcessingException e) {
-            throw new IOException("response is not valid JSON: " + e.getOriginalMessage(), e);
+        try (JsonParser parser = usedFields(body)) {
+            list = READER.readTree(parser);
         }
-        if (!list.isArray()) {
+        if (list == null || !list.isArray()) {
             throw new IOException("response is not a JSON array");
         }
         List<Entry> readable = new ArrayList<>();

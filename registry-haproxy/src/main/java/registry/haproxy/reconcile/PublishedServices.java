@@ -1,5 +1,6 @@
 package registry.haproxy.reconcile;
 
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
@@ -20,10 +21,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
 import registry.api.CatalogService;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
+import registry.common.limit.DecodingMemory;
 import registry.common.task.Clock;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
@@ -195,11 +198,15 @@ public final class PublishedServices implements Runnable {
                 throw new IOException("status " + response.status() + ": " + response.text());
             }
             index = response.index().orElse(0);
-            Map<String, List<String>> services =
-                    Json.mapper().readValue(response.body(), new TypeReference<>() {});
+            Map<String, List<String>> services;
+            try (var memory = new DecodingMemory();
+                    JsonParser parser = Json.mapper().createParser(response.body())) {
+                memory.reserveFor(parser);
+                services = Json.mapper().readValue(response.body(), new TypeReference<>() {});
+            }
             applyServiceList(oldestFirst(all.get(agentIndex % all.size()), services));
             return true;
-        } catch (IOException | UncheckedIOException e) {
+        } catch (IOException | UncheckedIOException | ApiException e) {
             if (!failing) {
                 log.warn(
                         "failed to list services for the publish rules: agent={} error=\"{}\"",
@@ -230,8 +237,7 @@ public final class PublishedServices implements Runnable {
                 byte[] body =
                         client.get(UrlQuery.path("/v1/catalog/service/", name), REQUEST_TIMEOUT)
                                 .body();
-                for (CatalogService instance :
-                        Json.mapper().readValue(body, CatalogService[].class)) {
+                for (CatalogService instance : DecodingMemory.read(body, CatalogService[].class)) {
                     createIndexes.merge(name, instance.createIndex(), Math::min);
                 }
             }

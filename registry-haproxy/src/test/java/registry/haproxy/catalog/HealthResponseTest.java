@@ -221,6 +221,23 @@ class HealthResponseTest {
                 .containsExactly(org.assertj.core.groups.Tuple.tuple("n1/m", true));
     }
 
+    @Test
+    void keepsOnlyIdAndStatusOfChecks() throws IOException {
+        String body =
+                """
+                [{"Node": {}, "Service": {"Tags": ["a"]}, "Checks": [
+                  {"CheckID": "c", "Output": "x", "ServiceTags": ["a"], "Definition": {}, "Status": "passing"}]}]
+                """;
+
+        var entry =
+                HealthEntries.parse(body.getBytes(StandardCharsets.UTF_8)).readable().getFirst();
+
+        assertThat(entry.service().tags()).containsExactly("a");
+        assertThat(entry.checks())
+                .extracting(check -> List.of(check.checkId(), check.status(), check.output()))
+                .containsExactly(List.of("c", "passing", ""));
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"", "{}", "null", "7", "[", "<html>", "\"x\""})
     void rejectsResponseThatIsNotJsonArray(String body) {

@@ -14,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.PreparedQuery.Failover;
 import registry.api.json.Json;
+import registry.common.limit.DecodingMemory;
 import registry.rpc.ApiResponse;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
@@ -90,7 +91,7 @@ public record QueryFailover(
      */
     private ApiResponse failOver(ServerRequest request, ApiResponse localResponse)
             throws InterruptedException {
-        var result = (ObjectNode) Json.tree(localResponse.body());
+        var result = (ObjectNode) DecodingMemory.tree(localResponse.body());
         JsonNode dns = result.path("DNS");
         byte[] query = Json.write(result.path("Query"));
         ServerRequest remoteRequest =
@@ -107,7 +108,8 @@ public record QueryFailover(
             try {
                 result =
                         (ObjectNode)
-                                Json.tree(servers.apply(datacenter).call(remoteRequest).body());
+                                DecodingMemory.tree(
+                                        servers.apply(datacenter).call(remoteRequest).body());
             } catch (ApiException e) {
                 log.debug(
                         "failed to execute prepared query in another datacenter: datacenter={} error=\"{}\"",
