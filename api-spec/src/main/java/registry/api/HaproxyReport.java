@@ -51,7 +51,7 @@ public record HaproxyReport(
     public static final String KV_PREFIX = "registry-haproxy/";
 
     /** Returns the report in a KV entry, or empty if another client has written something else. */
-    public static Optional<HaproxyReport> of(KvPair pair) {
+    static Optional<HaproxyReport> of(KvPair pair) {
         try {
             return Optional.ofNullable(pair.value())
                     .map(value -> Json.read(value, HaproxyReport.class))

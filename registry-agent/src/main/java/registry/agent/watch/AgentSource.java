@@ -5,15 +5,16 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 import registry.agent.notification.Inventory;
 import registry.api.HaproxyReport;
+import registry.api.HaproxyReports;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.KvPair;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
+import registry.common.limit.MemoryBudget;
 
 /**
  * The queries of a {@link HealthWatch}, sent to an agent's HTTP API.
@@ -53,8 +54,9 @@ record AgentSource(RegistryClient agent, WatchPlan plan, String datacenter)
     public List<HaproxyReport> reports(String node) throws IOException, InterruptedException {
         String path = UrlQuery.path("/v1/kv/" + HaproxyReport.KV_PREFIX, node + "/");
         JsonNode pairs = getOrEmpty(path, query().add("recurse", ""));
-        return Stream.of(Json.mapper().treeToValue(pairs, KvPair[].class))
-                .flatMap(pair -> HaproxyReport.of(pair).stream())
+        List<KvPair> values = List.of(Json.mapper().treeToValue(pairs, KvPair[].class));
+        return HaproxyReports.of(values, MemoryBudget.READS.bytes()).decoded().stream()
+                .map(HaproxyReports.Entry::report)
                 .toList();
     }
 

@@ -8,7 +8,9 @@ import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import registry.api.ApiException;
 import registry.api.HaproxyReport;
+import registry.api.HaproxyReports;
 import registry.api.HealthChange;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.State;
@@ -22,6 +24,7 @@ import registry.common.cli.Flags;
 import registry.common.cli.SpellingSuggestions;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
+import registry.common.limit.DecodingMemory;
 
 /**
  * The {@code status}, {@code why}, {@code dismiss} and {@code checks history} commands, which
@@ -39,6 +42,8 @@ public final class HealthCommands {
     private static final int WARNING = 1;
     private static final int CRITICAL = 2;
     private static final int UNKNOWN = 3;
+
+    private static final long MAX_REPORT_BYTES = 64 << 20;
 
     private HealthCommands() {}
 
@@ -200,17 +205,34 @@ public final class HealthCommands {
         List<HealthChange> allChanges = history(agent, new UrlQuery().add("limit", "1000"));
         var query = new UrlQuery().add("limit", "1000").add("service", service).add("states", "");
         List<HealthChange> changes = history(agent, query);
-        List<HaproxyReport> reports =
-                listOrEmpty(
-                                agent,
-                                "/v1/kv/" + HaproxyReport.KV_PREFIX,
-                                new UrlQuery().add("recurse", ""),
-                                KvPair[].class)
-                        .stream()
-                        .filter(pair -> pair.session() != null)
-                        .flatMap(pair -> HaproxyReport.of(pair).stream())
-                        .toList();
-        return new ServiceDiagnosis(service, summary, changes, allChanges, reports, formatter);
+        return new ServiceDiagnosis(
+                service, summary, changes, allChanges, currentReports(agent), formatter);
+    }
+
+    /** Returns the reports of running load balancers, unless the KV prefix is too large to read. */
+    private static List<HaproxyReport> currentReports(AgentConnection agent) {
+        var query = new UrlQuery().add("recurse", "").add("stale", "");
+        List<KvPair> pairs;
+        try {
+            Response response =
+                    agent.send(
+                            WHY_ERROR,
+                            "GET",
+                            "/v1/kv/" + HaproxyReport.KV_PREFIX,
+                            query,
+                            new byte[0]);
+            pairs =
+                    response.isOk()
+                            ? List.of(DecodingMemory.read(response.body(), KvPair[].class))
+                            : List.of();
+        } catch (CommandException | ApiException tooLarge) {
+            // The summary has the diagnosis. The reports only add the details of each backend.
+            return List.of();
+        }
+        return HaproxyReports.of(pairs, MAX_REPORT_BYTES).decoded().stream()
+                .filter(each -> each.pair().session() != null)
+                .map(HaproxyReports.Entry::report)
+                .toList();
     }
 
     private static List<HealthChange> history(AgentConnection agent, UrlQuery query) {

@@ -59,8 +59,24 @@ function parseJson(text) {
     }
 }
 
-function parseReport({Key, Value, Session}) {
-    const json = parseJson(decodeUtf8(decodeBase64(Value)));
+/** The limits on what the page decodes. They are enough for 40 reports of 500 services each. */
+const MAX_REPORTS = 1000;
+const MAX_VALUES = 1_000_000;
+const MAX_BACKENDS = 500;
+
+/** Parses a report, and deducts its number of JSON values from `remaining.values`. */
+function parseWithin(remaining, value) {
+    const text = remaining.values > 0 ? decodeUtf8(decodeBase64(value)) : '';
+    // An object counts with the fields that conform() may add.
+    remaining.values -= text ? text.split(',').length + 4 * text.split('{').length : 0;
+    const json = remaining.values > 0 ? parseJson(text) : undefined;
+    return json === undefined || json?.services?.length > MAX_BACKENDS
+        ? {problem: 'The reports are too large to show'}
+        : json;
+}
+
+function parseReport({Key, Value, Session}, remaining) {
+    const json = parseWithin(remaining, Value);
     const report = conform(REPORT_TEMPLATE, json);
     const node = report.node || Key.split('/')[1];
     return {
@@ -80,7 +96,13 @@ const parsedReports = new WeakMap();
 export function haproxyReports() {
     const pairs = query(HAPROXY_REPORTS).data ?? [];
     if (!parsedReports.has(pairs)) {
-        parsedReports.set(pairs, pairs.map(parseReport));
+        const remaining = {values: MAX_VALUES};
+        // As on the servers, running load balancers come first, and then older keys.
+        const reports = pairs
+            .toSorted((a, b) => !a.Session - !b.Session || a.CreateIndex - b.CreateIndex)
+            .slice(0, MAX_REPORTS)
+            .map(pair => parseReport(pair, remaining));
+        parsedReports.set(pairs, reports.sort((a, b) => a.key < b.key ? -1 : 1));
     }
     return parsedReports.get(pairs);
 }

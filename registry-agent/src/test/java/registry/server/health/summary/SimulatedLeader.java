@@ -9,6 +9,7 @@ import java.util.TreeSet;
 import registry.agent.notification.Inventory;
 import registry.api.ApiException;
 import registry.api.HaproxyReport;
+import registry.api.HaproxyReports;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.ServiceState;
 import registry.common.task.Clock;
@@ -105,7 +106,9 @@ public final class SimulatedLeader implements Proposer, Inventory {
     @Override
     public List<HaproxyReport> reports(String node) {
         return KvTable.list(state, HaproxyReport.KV_PREFIX + node + "/").stream()
-                .flatMap(pair -> HaproxyReport.of(pair).stream())
+                .flatMap(
+                        pair -> HaproxyReports.of(List.of(pair), Long.MAX_VALUE).decoded().stream())
+                .map(HaproxyReports.Entry::report)
                 .toList();
     }
 

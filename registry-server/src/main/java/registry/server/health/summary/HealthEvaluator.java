@@ -130,6 +130,7 @@ final class HealthEvaluator {
     HealthSummary evaluate(List<Problem> otherProblems) {
         List<Problem> problems = new ArrayList<>(otherProblems);
         Map<String, NodeImpact> impacts = impactsOnServices();
+        balancers.skippedReports().ifPresent(problems::add);
         for (LoadBalancer balancer : balancers.all()) {
             if (balancer.status() != LoadBalancer.Status.STOPPED) {
                 balancer.certificateProblem(observed.now()).ifPresent(problems::add);
@@ -307,9 +308,7 @@ final class HealthEvaluator {
                 String key = Keys.fold(backend.service());
                 if (!backend.isLocal()) {
                     symptoms.add(balancer.symptom(backend, backend.routed()));
-                } else if (services.containsKey(key)
-                        && balancers.routesTo(key).stream()
-                                .noneMatch(LoadBalancers.Route::isInEffect)) {
+                } else if (services.containsKey(key) && !balancers.hasRouteInEffect(key)) {
                     symptoms.add(Symptom.outage(Subject.SERVICE, key));
                 }
             }

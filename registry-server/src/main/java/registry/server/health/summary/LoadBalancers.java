@@ -1,20 +1,28 @@
 package registry.server.health.summary;
 
+import static registry.api.HealthSummary.State.DEGRADED;
+
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReports;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
+import registry.api.HealthSummary.Advice;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
 import registry.api.KvPair;
+import registry.common.limit.MemoryBudget;
 import registry.server.catalog.CatalogTable;
 import registry.server.kv.KvTable;
 import registry.server.state.Keys;
@@ -33,6 +41,9 @@ final class LoadBalancers {
      * of the agent. The session itself expires only after 20 seconds.
      */
     private static final Duration RENEW_TIMEOUT = Duration.ofSeconds(13);
+
+    /** The limit on all reports. It is capped because the evaluation also takes time. */
+    static final long MAX_REPORT_BYTES = Math.min(MemoryBudget.READS.bytes(), 64 << 20);
 
     /** A backend for a service of this datacenter. */
     record Route(LoadBalancer balancer, Backend backend) {
@@ -54,6 +65,9 @@ final class LoadBalancers {
     private final List<LoadBalancer> all = new ArrayList<>();
     private final List<KvPair> expired = new ArrayList<>();
     private final Map<String, List<Route>> routes = new TreeMap<>();
+    private final Set<String> routedInEffect = new HashSet<>();
+    private final List<String> skippedKeys;
+    private final Set<String> servedBackends;
 
     /** The keys of the backends whose failed requests have been dismissed or have expired. */
     private final Set<String> closedBackends = new HashSet<>();
@@ -66,9 +80,16 @@ final class LoadBalancers {
         this.state = state;
         this.history = history;
         this.observed = observed;
-        for (KvPair pair : KvTable.list(state, HaproxyReport.KV_PREFIX)) {
-            HaproxyReport.of(pair).ifPresent(report -> add(pair, withoutClosedFailures(report)));
-        }
+        var reports =
+                HaproxyReports.of(KvTable.list(state, HaproxyReport.KV_PREFIX), MAX_REPORT_BYTES);
+        reports.decoded().forEach(each -> add(each.pair(), withoutClosedFailures(each.report())));
+        skippedKeys = reports.skippedKeys();
+        servedBackends =
+                all.stream()
+                        .filter(LoadBalancer::isServing)
+                        .flatMap(each -> each.report().services().stream())
+                        .map(backend -> Keys.fold(backend.displayName()))
+                        .collect(Collectors.toSet());
         for (LoadBalancer balancer : all) {
             balancer.report().services().stream()
                     .filter(Backend::isLocal)
@@ -77,6 +98,11 @@ final class LoadBalancers {
                                             Keys.fold(backend.service()), _ -> new ArrayList<>())
                                     .add(new Route(balancer, backend)));
         }
+        routes.forEach((service, list) -> {
+            if (list.stream().anyMatch(Route::isInEffect)) {
+                routedInEffect.add(service);
+            }
+        });
     }
 
     private HaproxyReport withoutClosedFailures(HaproxyReport report) {
@@ -165,6 +191,24 @@ final class LoadBalancers {
         return all;
     }
 
+    /** Returns the problem of the reports that exceed the limit, if there are any. */
+    Optional<Problem> skippedReports() {
+        if (skippedKeys.isEmpty()) {
+            return Optional.empty();
+        }
+        String title = "HAProxy reports are too large to evaluate";
+        String detail =
+                "outages may go unnoticed, because the server skipped "
+                        + HealthMessages.joinNames(skippedKeys);
+        var advice =
+                new Advice(
+                        "Delete the keys that belong to no load balancer, or raise REGISTRY_HEAP on the servers",
+                        "registry kv get -keys " + HaproxyReport.KV_PREFIX);
+        return Optional.of(
+                Problem.of(Kind.HAPROXY_ERROR, DEGRADED, "", title, detail)
+                        .withAdvice(List.of(advice)));
+    }
+
     /** Returns the reports that are too old to be a problem, and can be deleted. */
     List<KvPair> expired() {
         return expired;
@@ -173,6 +217,10 @@ final class LoadBalancers {
     /** Returns the lowercase names of the local services that have a backend. */
     Set<String> routedServices() {
         return routes.keySet();
+    }
+
+    boolean hasRouteInEffect(String service) {
+        return routedInEffect.contains(Keys.fold(service));
     }
 
     List<Route> routesTo(String service) {
@@ -197,14 +245,8 @@ final class LoadBalancers {
 
     /** Returns the backends of an HAProxy that no serving HAProxy has. */
     List<Backend> unservedBackends(LoadBalancer balancer) {
-        Set<String> served =
-                all.stream()
-                        .filter(LoadBalancer::isServing)
-                        .flatMap(each -> each.report().services().stream())
-                        .map(backend -> Keys.fold(backend.displayName()))
-                        .collect(Collectors.toSet());
         return balancer.report().services().stream()
-                .filter(backend -> !served.contains(Keys.fold(backend.displayName())))
+                .filter(backend -> !servedBackends.contains(Keys.fold(backend.displayName())))
                 .toList();
     }
 }

@@ -42,6 +42,8 @@ final class SummaryCache {
             // Compute the summary outside the lock, so that one client cannot block the others.
             entry = new Entry(index, now, compute.get());
             synchronized (entries) {
+                // Drop expired summaries, which are large if there are many problems.
+                entries.values().removeIf(each -> now - each.createdAtNanos() > TTL.toNanos());
                 entries.put(key, entry);
             }
         }
