@@ -16,13 +16,13 @@ import registry.common.client.RegistryClient.Response;
 public interface AgentApi {
     RegistryClient client();
 
-    /** Returns the response, whatever its status. */
+    /** Returns the response without checking its status. */
     default Response send(String method, String path, String body)
             throws IOException, InterruptedException {
         return client().send(method, path, body.getBytes(UTF_8), WAIT_TIMEOUT);
     }
 
-    /** Sends a request with the given ACL token, and returns the response, whatever its status. */
+    /** Sends a request with the given ACL token. Does not check the status. */
     default Response sendAs(String token, String method, String path, String body)
             throws IOException, InterruptedException {
         try (var client = new RegistryClient(client().agent(), token)) {
@@ -30,7 +30,7 @@ public interface AgentApi {
         }
     }
 
-    /** Returns the response, whatever its status. */
+    /** Returns the response without checking its status. */
     default Response get(String path) throws IOException, InterruptedException {
         return client().get(path, WAIT_TIMEOUT);
     }
