@@ -13,9 +13,6 @@
 
   <properties>
     <test.forks>2</test.forks>
-  </properties>
-
-  <properties>
     <!-- The tests with HAProxy spend much of their time waiting, so four JVMs help even on a host with fewer cores. -->
     <test.forks>4</test.forks>
   </properties>

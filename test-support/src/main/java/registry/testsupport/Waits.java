@@ -23,8 +23,8 @@ public final class Waits {
 
     /**
      * The timeout for a reaction to an event, if a periodic task, a retry or an expiring query
-     * would also produce the expected result. These fallbacks take at least 30 seconds, so they cannot make
-     * the test pass.
+     * would also produce the expected result. These fallbacks take at least 30 seconds, so they
+     * cannot make the test pass.
      */
     public static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(WAKEUP_SECONDS);
 
