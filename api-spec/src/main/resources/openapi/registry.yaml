@@ -961,7 +961,8 @@ paths:
         Reports whether the agent is ready. Use this endpoint for readiness probes. A server is ready when it is a voter
         and knows the leader.
         The server must also have been up to date with the leader at some point in the last three seconds. A client agent is ready when it reaches a
-        server that knows the leader. No token is required. Not in Consul.
+        server that knows the leader, and the servers have responded to the first sync of its node. It is not ready while
+        its node name belongs to another installation. No token is required. Not in Consul.
       responses:
         '200':
           description: The agent is ready.

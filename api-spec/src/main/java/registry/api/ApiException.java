@@ -21,6 +21,8 @@ public final class ApiException extends RuntimeException {
         TOO_LARGE(413),
         /** A well-formed request was rejected. Consul reports these errors with status 500. */
         REFUSED(500),
+        /** An agent's node name belongs to another installation of the agent. */
+        NAME_RESERVED(500),
         NO_LEADER(500),
         /**
          * No server of the target datacenter has been discovered, or none has responded recently.
@@ -51,7 +53,14 @@ public final class ApiException extends RuntimeException {
          */
         public boolean isRejection() {
             return switch (this) {
-                case BAD_REQUEST, ACL_DISABLED, FORBIDDEN, NOT_FOUND, TOO_LARGE, REFUSED -> true;
+                case BAD_REQUEST,
+                        ACL_DISABLED,
+                        FORBIDDEN,
+                        NOT_FOUND,
+                        TOO_LARGE,
+                        REFUSED,
+                        NAME_RESERVED ->
+                        true;
                 default -> false;
             };
         }

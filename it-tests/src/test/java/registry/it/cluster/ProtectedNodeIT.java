@@ -58,6 +58,8 @@ final class ProtectedNodeIT {
                                     List.of(server.address())));
             impostor.spawn();
             awaitLog(impostor, "registry force-leave c1");
+            eventually()
+                    .until(() -> get(impostor, "/v1/agent/ready").contains("another installation"));
             awaitHealth(server, owner, "critical");
 
             owner.spawn();

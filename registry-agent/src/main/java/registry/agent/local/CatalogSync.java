@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -91,6 +92,12 @@ final class CatalogSync implements AutoCloseable {
     private volatile boolean closed;
     private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
 
+    /**
+     * Why this agent cannot count on its node name, or null if it can. It is not null at first, so
+     * that a readiness probe cannot succeed before the servers have had a chance to object.
+     */
+    private volatile @Nullable String nameProblem = "the agent has not registered its node yet";
+
     // Only the loop uses the following fields.
     private final CatalogCopy copy = new CatalogCopy();
     private final Set<String> dirty = new LinkedHashSet<>();
@@ -138,6 +145,10 @@ final class CatalogSync implements AutoCloseable {
 
     void onRejections(Consumer<Map<String, String>> listener) {
         rejectionListener = listener;
+    }
+
+    Optional<String> nameProblem() {
+        return Optional.ofNullable(nameProblem);
     }
 
     /**
@@ -265,6 +276,9 @@ final class CatalogSync implements AutoCloseable {
             return;
         }
         endPush(push);
+        if (push.group().equals(NODE) && hasSynced) {
+            nameProblem = null;
+        }
         push.waiters().forEach(waiter -> waiter.complete(true));
         if (rejections.remove(push.group()) != null) {
             log.debug(
@@ -460,6 +474,9 @@ final class CatalogSync implements AutoCloseable {
 
     private void recordRejection(String group, ApiException error) {
         scheduleFullSync(REJECTED_RETRY_DELAY);
+        if (group.equals(NODE)) {
+            nameProblem = error.kind() == ApiException.Kind.NAME_RESERVED ? error.text() : null;
+        }
         String reason =
                 error.kind() == ApiException.Kind.FORBIDDEN
                         ? "permission denied (for details, run \"registry acl denials\")"

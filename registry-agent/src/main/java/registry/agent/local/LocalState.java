@@ -132,6 +132,14 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
+     * Returns a reason while the node name is reserved for another installation, and until the
+     * servers have responded to the first sync of the node. Other rejections do not count.
+     */
+    public Optional<String> nameProblem() {
+        return catalogSync.nameProblem();
+    }
+
+    /**
      * Enforces ACLs on alias checks that were registered through the API. Such an alias shows the
      * output of the aliased check only if the alias's token may read that check. Call this method
      * before {@link #load}.

@@ -333,6 +333,29 @@ class CatalogSyncTest {
     }
 
     @Test
+    void reportsNameProblemFromStartUntilReservationEnds() throws Exception {
+        servers.setNameReserved(true);
+        LocalState state = open(NO_DEFINITIONS);
+        await().until(() -> state.nameProblem().orElseThrow().equals("reserved"));
+
+        servers.setNameReserved(false);
+        await().until(() -> {
+            clock.advance(Duration.ofSeconds(1));
+            return state.nameProblem().isEmpty();
+        });
+        assertThat(servers.node("n1")).isNotNull();
+    }
+
+    @Test
+    void otherRejectionsAreNoNameProblem() throws Exception {
+        servers.denyNodeUpdates();
+        servers.rejectService("bad");
+        LocalState state = open(files(service("bad", "bad")));
+
+        await().until(() -> state.nameProblem().isEmpty());
+    }
+
+    @Test
     void syncsCheckResultsWhenNodeUpdateIsDenied() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
         awaitWakeUp().until(() -> servers.status("n1", "t").equals("passing"));

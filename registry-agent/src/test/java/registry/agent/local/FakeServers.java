@@ -36,6 +36,7 @@ public final class FakeServers implements ServerClient {
     private boolean upAfterObserved;
     private String rejectedServiceId = "";
     private boolean denyNodeUpdates;
+    private boolean isNameReserved;
     private String failingPrefix;
     private boolean responsesTooLarge;
     private long index = 1;
@@ -57,6 +58,9 @@ public final class FakeServers implements ServerClient {
     }
 
     private void register(CatalogRegistration r) {
+        if (isNameReserved) {
+            throw new ApiException(ApiException.Kind.NAME_RESERVED, "reserved");
+        }
         if (r.service() != null && r.service().id().equals(rejectedServiceId)) {
             throw ApiException.rejected("Invalid service address");
         }
@@ -196,6 +200,10 @@ public final class FakeServers implements ServerClient {
     /** Makes reads fail as they do when the node's entries exceed the maximum response size. */
     synchronized void rejectReadsAsTooLarge() {
         responsesTooLarge = true;
+    }
+
+    synchronized void setNameReserved(boolean isReserved) {
+        isNameReserved = isReserved;
     }
 
     /** Denies registrations that update the node, as if the agent lacked permission. */

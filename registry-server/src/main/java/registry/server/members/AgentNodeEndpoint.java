@@ -70,7 +70,8 @@ public record AgentNodeEndpoint(ServerContext server) {
                 && (registration.skipNodeUpdate()
                         || !caller.allows(Permission.write(Resource.NODE, predecessor.node()))
                         || !hasFailed(state, predecessor))) {
-            throw ApiException.rejected(readmissionAdvice(registration.node()));
+            throw new ApiException(
+                    ApiException.Kind.NAME_RESERVED, readmissionAdvice(registration.node()));
         }
         if (caller != Authorizer.ALLOW_ALL) {
             CatalogPermissions.register(state, caller, registration);

@@ -276,6 +276,7 @@ class NodeTokenBinderTest {
                         .withBody(
                                 Json.write(Map.of("Node", "web", "ID", id, "Address", "10.0.0.1")));
         assertThatThrownBy(() -> send("second", register))
+                .hasFieldOrPropertyWithValue("kind", ApiException.Kind.NAME_RESERVED)
                 .hasMessageEndingWith("registry force-leave web");
         assertThatThrownBy(() -> send("second", leave(WEB)))
                 .hasMessageContaining("Permission denied");

@@ -29,7 +29,7 @@ public final class LocalRoutes {
         new KeyringRoutes(membership, config.node().datacenter()).addTo(table);
         new EventRoutes(config, membership, local).addTo(table);
         new MonitorRoutes(control, config.node().name()).addTo(table);
-        ReadinessRoute.of(config, serverClient).addTo(table);
+        ReadinessRoute.of(config, serverClient, local::nameProblem).addTo(table);
         new UiRoutes(current).addTo(table);
         new UnsupportedRoutes(() -> current.get().http().enableDebug()).addTo(table);
     }

@@ -1,6 +1,7 @@
 package registry.agent.http.local;
 
 import java.util.Optional;
+import java.util.function.Supplier;
 import registry.agent.config.AgentConfig;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
@@ -16,17 +17,23 @@ import registry.rpc.ServerClient;
  *
  * <p>A rolling restart stops the next server as soon as the restarted server is ready. To preserve
  * the quorum, a server is therefore ready only when it is a voter and has caught up with the
- * leader.
+ * leader. A client agent is not ready while its node name is reserved, so that an automated
+ * replacement of hosts stops at the first one.
  *
  * @param rpcAddress the advertised RPC address of this server as {@code ip:port}; empty on a client
  *     agent
+ * @param nameProblem see {@link registry.agent.local.LocalState#nameProblem}
  */
-record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress) {
-    static ReadinessRoute of(AgentConfig config, ServerClient servers) {
+record ReadinessRoute(
+        ServerClient servers, Optional<String> rpcAddress, Supplier<Optional<String>> nameProblem) {
+    static ReadinessRoute of(
+            AgentConfig config, ServerClient servers, Supplier<Optional<String>> nameProblem) {
         String address =
                 IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
         return new ReadinessRoute(
-                servers, config.node().server() ? Optional.of(address) : Optional.empty());
+                servers,
+                config.node().server() ? Optional.of(address) : Optional.empty(),
+                nameProblem);
     }
 
     void addTo(RouteTable.Builder table) {
@@ -43,6 +50,11 @@ record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress) {
             }
             if (!servers.peers().contains(rpcAddress.get())) {
                 return ApiResponse.text(503, "Server is not a voter");
+            }
+        } else {
+            Optional<String> problem = nameProblem.get();
+            if (problem.isPresent()) {
+                return ApiResponse.text(503, "Node is not registered: " + problem.get());
             }
         }
         return ApiResponse.text(200, "Ready");

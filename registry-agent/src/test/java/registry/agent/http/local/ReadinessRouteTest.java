@@ -35,7 +35,25 @@ class ReadinessRouteTest {
             String rpcAddress, String leader, Freshness freshness, int status, String body) {
         var servers = new KnownServers(leader, List.of("a:8300", "b:8300"), freshness);
 
-        ApiResponse response = new ReadinessRoute(servers, Optional.ofNullable(rpcAddress)).check();
+        ApiResponse response =
+                new ReadinessRoute(servers, Optional.ofNullable(rpcAddress), Optional::empty)
+                        .check();
+
+        assertThat(response.status()).isEqualTo(status);
+        assertThat(new String(response.body(), UTF_8)).isEqualTo(body);
+    }
+
+    @ParameterizedTest
+    @CsvSource({", 503, 'Node is not registered: reserved'", "b:8300, 200, Ready"})
+    void reservedNameAffectsOnlyClientAgent(String rpcAddress, int status, String body) {
+        var servers = new KnownServers("a:8300", List.of("a:8300", "b:8300"), Freshness.CURRENT);
+
+        ApiResponse response =
+                new ReadinessRoute(
+                                servers,
+                                Optional.ofNullable(rpcAddress),
+                                () -> Optional.of("reserved"))
+                        .check();
 
         assertThat(response.status()).isEqualTo(status);
         assertThat(new String(response.body(), UTF_8)).isEqualTo(body);
