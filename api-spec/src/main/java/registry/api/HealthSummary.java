@@ -171,6 +171,7 @@ public record HealthSummary(
         CERTIFICATE_EXPIRY(Subject.SERVERS),
         ACL_REPLICATION(Subject.SERVERS),
         ACL_MISMATCH(Subject.SERVERS),
+        HEAP_USAGE(Subject.SERVERS),
         CHECKS_FAILING(Subject.SERVICE),
         REQUESTS_FAILING(Subject.SERVICE),
         INSTANCES_UNREACHABLE(Subject.SERVICE),

@@ -119,14 +119,16 @@ public final class Server implements ServerClient, AutoCloseable {
         var fsm = new Fsm(store, clock, leader::wake, responseCache::clear, halt, heap);
         this.consensus = consensus.apply(fsm);
         var log = new LogProposer(this.consensus, fsm, clock);
-        Proposer proposer =
-                wakingLeaderTasks(
-                        new MemoryAdmissionControl(
-                                log.gatedByFeatureLevel(store),
-                                store,
-                                this.consensus,
-                                heap,
-                                Features.tables()));
+        var admission =
+                new MemoryAdmissionControl(
+                        log.gatedByFeatureLevel(store),
+                        store,
+                        this.consensus,
+                        config.nodeId(),
+                        heap,
+                        fsm::stateBytes,
+                        Features.tables());
+        Proposer proposer = wakingLeaderTasks(admission);
         retryFence = new RetryFence(store::current, log::propose);
         allowsAnonymous =
                 !config.acl().enabled() || config.acl().defaultPolicy() != DefaultPolicy.DENY;
@@ -142,6 +144,7 @@ public final class Server implements ServerClient, AutoCloseable {
                                         reportingClientWrites(proposer, this::isClientWrite),
                                         store)),
                         reportingClientWrites(proposer, op -> op instanceof RestoreOp.Commit),
+                        admission,
                         fsm::time,
                         clock,
                         Fsm.TABLES,

@@ -116,6 +116,7 @@ class ExtremeValuesTest {
                     entry(TxnEndpoint.APPLY.name(), Txn.class),
                     entry(TxnEndpoint.READ.name(), Txn.class),
                     entry(QueryEndpoint.EXECUTE_REMOTE.name(), PreparedQuery.ServiceQuery.class),
+                    entry("Snapshot.CheckHeaps", SnapshotEndpoint.HeapRequest.class),
                     entry("Snapshot.Stage", RestoreOp.Stage.class),
                     entry("Snapshot.Commit", RestoreOp.Commit.class),
                     entry("Snapshot.Drop", RestoreOp.Drop.class));

@@ -254,6 +254,7 @@ class PermissionsTest {
         all.add(writes("PUT /v1/health/dismiss/", "node:x", "", OPERATE));
         all.add(writes("PUT /v1/operator/autopilot/configuration", "", "{}", OPERATE));
         all.add(reads("Snapshot.Save", "", "", List.of(ACL)));
+        all.add(writes("Snapshot.CheckHeaps", "", "{\"Bytes\":1}", ACL));
         for (String step : List.of("Stage", "Commit", "Drop")) {
             all.add(writes("Snapshot." + step, "", "{\"Restore\":\"r\"}", ACL));
         }

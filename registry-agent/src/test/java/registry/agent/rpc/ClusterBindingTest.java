@@ -75,7 +75,7 @@ class ClusterBindingTest {
                         new ClusterNotes(0, List.of(), List.of(), List.of(), List.of()),
                         new ServerStatus.Resources(
                                 false,
-                                new ServerStatus.Heap(1, false),
+                                new ServerStatus.Heap(1, 0, 0),
                                 1,
                                 ServerStatus.ACL_DISABLED),
                         List.of(),

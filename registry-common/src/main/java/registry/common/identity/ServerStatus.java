@@ -88,7 +88,19 @@ public record ServerStatus(
      */
     public record Resources(boolean diskStalled, Heap heap, int requiredFeatureLevel, String acl) {}
 
-    public record Heap(long maxBytes, boolean full) {}
+    /**
+     * The last measurement of a server's heap.
+     *
+     * @param maxBytes the capacity for live data
+     * @param stateBytes the estimated size of the replicated state when {@code liveBytes} was
+     *     measured
+     */
+    public record Heap(long maxBytes, long liveBytes, long stateBytes) {
+        /** Returns the live data that the server holds with a state of the given estimated size. */
+        public long usedBytes(long currentStateBytes) {
+            return liveBytes + currentStateBytes - stateBytes;
+        }
+    }
 
     public String raftId() {
         return server.raftId();

@@ -6,6 +6,7 @@ import java.lang.management.MemoryPoolMXBean;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import registry.common.task.Clock;
 
 /**
@@ -22,6 +23,20 @@ public final class HeapMonitor {
      *     parts, so this can include garbage.
      */
     public record OldGenUsage(long used, long collected) {}
+
+    /** The result of a full collection, with its end on the monitor's clock and its duration. */
+    public record Measurement(long live, long endNanos, long pauseNanos) {
+        /** Returns whether at least {@code pauses} times the duration has passed since the end. */
+        public boolean isOlderThan(int pauses, long nowNanos) {
+            return nowNanos - endNanos >= pauses * pauseNanos;
+        }
+    }
+
+    /**
+     * The time between the collections of a heap that stays full, as a multiple of the last pause.
+     * They therefore take at most 2% of the time.
+     */
+    public static final int PAUSE_FACTOR = 50;
 
     /** The part of the heap that the collector needs for new objects and for copying. */
     private static final long RESERVE_BYTES = 24 << 20;
@@ -42,7 +57,7 @@ public final class HeapMonitor {
     private final Clock clock;
 
     @GuardedBy("this")
-    private long nextCollectionNanos;
+    private @Nullable Measurement last;
 
     /** The lowest usage that was seen since the last full collection, or 0 before the first one. */
     @GuardedBy("this")
@@ -65,7 +80,6 @@ public final class HeapMonitor {
         this.old = old;
         this.collection = collection;
         this.clock = clock;
-        this.nextCollectionNanos = clock.nanos();
     }
 
     public static HeapMonitor ofProcess() {
@@ -102,7 +116,8 @@ public final class HeapMonitor {
 
     /**
      * Returns whether the live data on the heap exceeds {@code limit} bytes. If the last
-     * measurement is outdated, this method may run a full garbage collection.
+     * measurement is outdated, this method may run a full garbage collection. The result can miss a
+     * sixteenth of this heap and the young generation, so it says nothing about a smaller heap.
      */
     public boolean checkExceeds(long limit) {
         return used.getAsLong() > limit && measure(limit);
@@ -122,16 +137,42 @@ public final class HeapMonitor {
         boolean uncertain =
                 live <= limit
                         ? tenured > limit && tenured - live > max / 16
-                        : clock.nanos() - nextCollectionNanos >= 0;
+                        : last == null || last.isOlderThan(PAUSE_FACTOR, clock.nanos());
         if (uncertain) {
-            long start = clock.nanos();
-            collection.run();
-            long end = clock.nanos();
-            // Spend at most 2% of the time on collections while the heap stays full.
-            nextCollectionNanos = end + 50 * (end - start);
-            live = old.get().used;
+            collect();
         }
         return live > limit;
+    }
+
+    /** Runs a full garbage collection, and returns its result. */
+    public synchronized Measurement collect() {
+        long start = clock.nanos();
+        collection.run();
+        long end = clock.nanos();
+        live = old.get().used;
+        last = new Measurement(live, end, end - start);
+        return last;
+    }
+
+    /** Returns the usage of the whole heap, including garbage. */
+    public long used() {
+        return used.getAsLong();
+    }
+
+    /** Returns the result of the last full collection, or null if there is none. */
+    public synchronized @Nullable Measurement lastMeasurement() {
+        return last;
+    }
+
+    /** Discards the last measurement, because much of the data has been freed since. */
+    public synchronized void discardMeasurement() {
+        last = null;
+        live = 0;
+    }
+
+    /** Returns the {@link #setting} of a heap whose {@link #max()} is at least the given size. */
+    public static String settingWithCapacity(long bytes) {
+        return setting(bytes + RESERVE_BYTES);
     }
 
     /**

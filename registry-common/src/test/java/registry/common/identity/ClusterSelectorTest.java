@@ -47,7 +47,7 @@ class ClusterSelectorTest {
                 ServerStatus.Raft.NOT_RUNNING,
                 new ClusterNotes(0, List.of(), ancestry, NONE, dismissed),
                 new ServerStatus.Resources(
-                        false, new ServerStatus.Heap(1, false), 1, ServerStatus.ACL_DISABLED),
+                        false, new ServerStatus.Heap(1, 0, 0), 1, ServerStatus.ACL_DISABLED),
                 List.of(),
                 "");
     }

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
  * @param rejectsNewRowsWhenFull whether new rows are rejected while the heap of any server is at
  *     least three quarters full
  * @param rowBytes a function that estimates the size of a row in bytes. It is null if the table
- *     does not hold application data. The growth of application data is limited once the smallest
- *     heap in the cluster is five eighths full.
+ *     does not hold application data. The growth of application data is limited once any heap in
+ *     the cluster is five eighths full.
  */
 public record MemoryAccounting<R>(
         boolean rejectsNewRowsWhenFull, @Nullable ToLongFunction<R> rowBytes) {

@@ -36,6 +36,7 @@ public record ServerContext(
         ServerClient client,
         Proposer requestProposer,
         Proposer internalProposer,
+        HeapAdmission heapAdmission,
         LongSupplier clusterTime,
         Clock clock,
         List<TableDef<?>> tables,

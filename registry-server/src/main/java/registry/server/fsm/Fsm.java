@@ -11,6 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.json.UnknownFieldException;
+import registry.common.identity.ServerStatus;
 import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
 import registry.server.dedup.DedupOp;
@@ -56,6 +57,7 @@ public final class Fsm implements StateMachine {
     private final StateStore store;
     private final StateCodec codec = new StateCodec(TABLES);
     private final HeapMonitor heap;
+    private final HeapReporter heapReporter;
     private final Clock clock;
     private final Runnable roleChanged;
     private final Runnable stateReplaced;
@@ -84,6 +86,7 @@ public final class Fsm implements StateMachine {
             Consumer<String> halt,
             HeapMonitor heap) {
         this.heap = heap;
+        this.heapReporter = new HeapReporter(heap, clock);
         this.store = store;
         this.clock = clock;
         this.roleChanged = roleChanged;
@@ -121,6 +124,7 @@ public final class Fsm implements StateMachine {
         }
 
         store.commit(tx);
+        heapReporter.onCommit(tx);
         if (log.isDebugEnabled()) {
             logSessionTransitions(before, tx, command);
         }
@@ -239,6 +243,16 @@ public final class Fsm implements StateMachine {
     }
 
     @Override
+    public ServerStatus.Heap reportHeap() {
+        return heapReporter.report();
+    }
+
+    /** Returns the estimated size of the state; see {@link ServerStatus.Heap#usedBytes}. */
+    public long stateBytes() {
+        return heapReporter.stateBytes();
+    }
+
+    @Override
     public Snapshot snapshot() {
         State state = store.current();
         return out -> codec.write(state, out);
@@ -256,6 +270,7 @@ public final class Fsm implements StateMachine {
 
     @Override
     public void load(InputStream in) throws IOException {
+        heapReporter.onLoadStarted();
         if (heap.checkExceeds(heap.max() / 16 * 7)) {
             // The heap may not have room for both the old and the new state, so discard the old one
             // first. No queries are served while the state is empty.
@@ -279,6 +294,7 @@ public final class Fsm implements StateMachine {
         }
         stateReplaced.run();
         store.replace(state);
+        heapReporter.onReplaced(state);
     }
 
     @Override

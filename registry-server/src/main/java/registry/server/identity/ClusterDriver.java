@@ -35,7 +35,6 @@ import registry.common.util.LruMap;
 import registry.rpc.ServerStatusPoller;
 import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
-import registry.server.leader.MemoryAdmissionControl;
 import registry.server.raft.JraftNode;
 import registry.server.raft.RaftListener;
 import registry.server.raft.RaftStorage;
@@ -292,7 +291,7 @@ final class ClusterDriver implements AutoCloseable {
                         stateMachine.supportedFeatureLevel(),
                         new ServerStatus.Resources(
                                 storage.isStalled(),
-                                MemoryAdmissionControl.report(heap),
+                                stateMachine.reportHeap(),
                                 stateMachine.requiredFeatureLevel(),
                                 config.acl().enabled()
                                         ? config.acl().defaultPolicy().toString()

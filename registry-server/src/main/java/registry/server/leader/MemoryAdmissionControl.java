@@ -1,17 +1,20 @@
 package registry.server.leader;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.identity.ServerStatus;
 import registry.common.os.HeapMonitor;
+import registry.server.feature.HeapAdmission;
 import registry.server.feature.MemoryAccounting;
 import registry.server.feature.TableSpec;
 import registry.server.raft.Consensus;
@@ -30,9 +33,9 @@ import registry.server.state.Tx;
  * has an allowance, which is a budget in bytes for further growth:
  *
  * <ol>
- *   <li>Once the smallest heap in the cluster is five eighths full, application data (keys,
- *       sessions and prepared queries) may grow only by the first allowance. This reserves the next
- *       eighth of the heap for the catalog.
+ *   <li>Once any heap in the cluster is five eighths full, application data (keys, sessions and
+ *       prepared queries) may grow only by the first allowance. This reserves the next eighth of
+ *       the heap for the catalog.
  *   <li>Once any heap is three quarters full, new rows are rejected in the tables whose policy
  *       requires it. Updates to rows that are not application data may add only as many bytes as
  *       the second allowance permits.
@@ -41,8 +44,11 @@ import registry.server.state.Tx;
  * <p>Check results, session renewals, deregistrations and deletes therefore keep working when the
  * heap is full. Above the first threshold, the leader does a dry run of each command to measure how
  * much the command would add.
+ *
+ * <p>The usage of another server comes from that server's {@linkplain ServerStatus.Heap report},
+ * because the leader's own heap may be much larger and hold any amount of garbage.
  */
-public final class MemoryAdmissionControl implements Proposer {
+public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
 
     /**
      * The maximum number of bytes that a command may add and still count as small. When memory is
@@ -51,7 +57,24 @@ public final class MemoryAdmissionControl implements Proposer {
      */
     private static final int SMALL_BYTES = 2 * MemoryAccounting.ROW_OVERHEAD_BYTES;
 
-    private record Heap(String node, long max, boolean full) {}
+    private enum Level {
+        NORMAL,
+        /** More than five eighths of the heap are in use. */
+        LOW,
+        /** More than three quarters of the heap are in use. */
+        FULL;
+
+        static Level of(Usage heap) {
+            if (heap.usedBytes() > heap.maxBytes() / 4 * 3) {
+                return FULL;
+            }
+            return heap.usedBytes() > heap.maxBytes() / 8 * 5 ? LOW : NORMAL;
+        }
+    }
+
+    /** Orders heaps by how much they restrict writes, the most restrictive first. */
+    private static final Comparator<Usage> MOST_RESTRICTIVE =
+            Comparator.comparing(Level::of).reversed().thenComparingLong(Usage::maxBytes);
 
     private final Proposer next;
     private final StateStore store;
@@ -59,9 +82,12 @@ public final class MemoryAdmissionControl implements Proposer {
 
     private final Map<TableDef<?>, MemoryAccounting<?>> accounting = new HashMap<>();
     private final HeapMonitor localHeap;
+    private final String localId;
+    private final LongSupplier stateBytes;
 
+    /** The Raft peers at the time when {@code heaps} last changed. */
     @GuardedBy("this")
-    private Heap smallest;
+    private List<Consensus.Peer> peers = List.of();
 
     @GuardedBy("this")
     private Map<String, ServerStatus.Heap> heaps = new HashMap<>();
@@ -78,66 +104,126 @@ public final class MemoryAdmissionControl implements Proposer {
     @GuardedBy("this")
     private long updatedBytes;
 
+    /** The growth of the last command that the first allowance rejected, or 0. */
+    @GuardedBy("this")
+    private long rejectedGrowthBytes;
+
+    /**
+     * Creates the proposer.
+     *
+     * @param localId the node ID of this server
+     * @param stateBytes supplies the estimated size of the current state
+     */
     public MemoryAdmissionControl(
             Proposer next,
             StateStore store,
             Consensus consensus,
+            String localId,
             HeapMonitor localHeap,
+            LongSupplier stateBytes,
             List<TableSpec<?>> tables) {
         tables.forEach(spec -> accounting.put(spec.table(), spec.memory()));
         this.next = next;
         this.store = store;
         this.consensus = consensus;
-
+        this.localId = localId;
         this.localHeap = localHeap;
-        this.smallest = new Heap("", localHeap.max(), false);
-    }
-
-    /** Returns the state of the local heap, which a server reports to the leader. */
-    public static ServerStatus.Heap report(HeapMonitor heap) {
-        return new ServerStatus.Heap(heap.max(), heap.checkExceeds(heap.max() / 4 * 3));
+        this.stateBytes = stateBytes;
     }
 
     @Override
     public <R> R propose(Op<R> op) {
         if (consensus.isReadyLeader()) {
-            // Inspecting an archive takes seconds, so it must not hold the lock.
-            long restoredBytes =
-                    op instanceof RestoreOp.Commit restore
-                            ? RestoreTable.heapBytes(store.current(), restore.restore())
-                            : 0;
-            checkAdmission(op, restoredBytes);
+            if (op instanceof RestoreOp.Commit restore) {
+                checkRestore(RestoreTable.heapBytes(store.current(), restore.restore()));
+            } else {
+                checkAdmission(op, measureLocalHeap());
+            }
         }
         return next.propose(op);
     }
 
-    @SuppressWarnings("ReferenceEquality")
-    private synchronized void checkAdmission(Op<?> op, long restoredBytes) {
-        if (heaps != consensus.heaps()) {
-            heaps = consensus.heaps();
-            smallest = smallest();
+    /** Returns a lower bound of the local live data that is exact enough for {@link Level#of}. */
+    private long measureLocalHeap() {
+        long low = localHeap.max() / 8 * 5;
+        long full = localHeap.max() / 4 * 3;
+        if (!localHeap.checkExceeds(low)) {
+            return 0;
         }
-        if (exceedsLimit(op, restoredBytes, smallest)) {
+        return (localHeap.checkExceeds(full) ? full : low) + 1;
+    }
+
+    @Override
+    public void checkRestore(long restoreBytes) {
+        long extraBytes = restoreBytes + RestoreTable.paddingBytes(store.current());
+        List<Usage> servers = usages(0);
+        long smallest = servers.stream().mapToLong(Usage::maxBytes).min().orElse(localHeap.max());
+        // A server whose heap is less than half full reports only an estimate. Running out of
+        // memory would cost the quorum, so the leader's live data counts as a lower bound.
+        long measured =
+                fitsRestore(localHeap.used() + extraBytes, smallest)
+                        ? 0
+                        : localHeap.collect().live();
+        for (Usage heap :
+                servers.stream().sorted(Comparator.comparingLong(Usage::maxBytes)).toList()) {
+            long neededBytes = Math.max(heap.usedBytes(), measured) + extraBytes;
+            if (!fitsRestore(neededBytes, heap.maxBytes())) {
+                throw ApiException.rejected(
+                        "not enough heap memory on server \"%s\" to hold the current state, the "
+                                + "snapshot and the restored state: delete data, or set %s on that "
+                                + "server and restart it",
+                        heap.node(), HeapMonitor.settingWithCapacity(neededBytes / 7 * 8));
+            }
+        }
+    }
+
+    private static boolean fitsRestore(long neededBytes, long maxBytes) {
+        return neededBytes <= maxBytes / 16 * 15;
+    }
+
+    @Override
+    public synchronized Pressure pressure() {
+        List<Usage> servers =
+                usages(0).stream()
+                        .filter(heap -> heap.usedBytes() > heap.maxBytes() / 2)
+                        .sorted(MOST_RESTRICTIVE)
+                        .toList();
+        if (servers.isEmpty()) {
+            return new Pressure(servers, false);
+        }
+        Usage heap = servers.getFirst();
+        return new Pressure(
+                servers,
+                switch (Level.of(heap)) {
+                    case NORMAL -> false;
+                    case LOW ->
+                            exceedsAllowance(
+                                    applicationGrowthBytes,
+                                    Math.max(rejectedGrowthBytes, SMALL_BYTES + 1),
+                                    heap);
+                    case FULL -> true;
+                });
+    }
+
+    private synchronized void checkAdmission(Op<?> op, long localBytes) {
+        Usage heap = usages(localBytes).stream().min(MOST_RESTRICTIVE).orElse(null);
+        if (heap != null && exceedsLimit(op, heap)) {
             throw ApiException.rejected(
                     "not enough heap memory on server \"%s\": delete data, or set %s on that "
                             + "server and restart it",
-                    smallest.node, HeapMonitor.setting(2 * smallest.max));
+                    heap.node(), HeapMonitor.setting(2 * heap.maxBytes()));
         }
     }
 
     @GuardedBy("this")
-    private boolean exceedsLimit(Op<?> op, long restoredBytes, Heap heap) {
-        if (op instanceof RestoreOp.Commit) {
-            // The restored rows must fit in addition to the current heap usage, because the old
-            // state and the archive stay in memory until the restore is complete.
-            return localHeap.checkExceeds(heap.max / 16 * 15 - restoredBytes);
-        }
-        if (!heap.full && !localHeap.checkExceeds(heap.max / 8 * 5)) {
+    private boolean exceedsLimit(Op<?> op, Usage heap) {
+        if (Level.of(heap) == Level.NORMAL) {
             applicationGrowthBytes = 0;
             updatedBytes = 0;
+            rejectedGrowthBytes = 0;
             return false;
         }
-        boolean full = heap.full || localHeap.checkExceeds(heap.max / 4 * 3);
+        boolean full = Level.of(heap) == Level.FULL;
         State before = store.current();
         var tx = new Tx(before, before.index() + 1, before.time());
         try {
@@ -149,21 +235,27 @@ public final class MemoryAdmissionControl implements Proposer {
         long growth =
                 tx.placed().stream().mapToLong(change -> applicationGrowth(before, change)).sum()
                         - tx.deletions().stream().mapToLong(this::applicationBytes).sum();
-        if ((growth > 0
-                        && applicationGrowthBytes + growth
-                                > heap.max / (growth > SMALL_BYTES ? 32 : 16))
-                || (full && addsLimitedRows(before, after))) {
+        if (exceedsAllowance(applicationGrowthBytes, growth, heap)) {
+            rejectedGrowthBytes = growth;
+            return true;
+        }
+        if (full && addsLimitedRows(before, after)) {
             return true;
         }
         long updated = full ? growthOfOtherRows(before, tx) : 0;
-        // While the heap is full, updates may add a total of 1/16 of the heap size. Large updates
-        // may use only half of that amount, to leave room for small updates such as check results.
-        if (updated > 0 && updatedBytes + updated > heap.max / (updated > SMALL_BYTES ? 32 : 16)) {
+        if (exceedsAllowance(updatedBytes, updated, heap)) {
             return true;
         }
         updatedBytes += updated;
         applicationGrowthBytes += growth;
         return false;
+    }
+
+    /** An allowance is a sixteenth of the heap, of which large commands may use only half. */
+    private static boolean exceedsAllowance(long spentBytes, long growthBytes, Usage heap) {
+        return growthBytes > 0
+                && spentBytes + growthBytes
+                        > heap.maxBytes() / (growthBytes > SMALL_BYTES ? 32 : 16);
     }
 
     /**
@@ -224,28 +316,27 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the most constrained heap among the servers. This is the smallest of the full heaps,
-     * or the smallest of all heaps if none is full.
+     * Returns the heaps of the Raft peers. A peer that has never reported its heap is omitted.
+     *
+     * @param localBytes a lower bound of this server's live data
      */
-    @GuardedBy("this")
-    // The suppression is safe because the stream is fully evaluated while the lock is held.
-    @SuppressWarnings("GuardedBy")
-    private Heap smallest() {
-        return consensus.peers().stream()
-                .map(this::heap)
-                .min(Comparator.comparing((Heap heap) -> !heap.full).thenComparingLong(Heap::max))
-                .orElseThrow(ApiException::noLeader);
-    }
-
-    /**
-     * Returns a server's heap size and whether that heap is full, as reported by the server. If the
-     * server has not reported yet, assumes that its heap is as large as the local heap and is not
-     * full.
-     */
-    @GuardedBy("this")
-    private Heap heap(Consensus.Peer server) {
-        ServerStatus.Heap reported =
-                heaps.getOrDefault(server.id(), new ServerStatus.Heap(localHeap.max(), false));
-        return new Heap(server.node(), reported.maxBytes(), reported.full());
+    @SuppressWarnings("ReferenceEquality")
+    private synchronized List<Usage> usages(long localBytes) {
+        if (heaps != consensus.heaps() || peers.isEmpty()) {
+            heaps = consensus.heaps();
+            peers = consensus.peers();
+        }
+        long state = stateBytes.getAsLong();
+        List<Usage> usages = new ArrayList<>();
+        for (Consensus.Peer peer : peers) {
+            ServerStatus.Heap heap = heaps.get(peer.id());
+            if (peer.id().equals(localId)) {
+                long reported = heap == null ? 0 : heap.usedBytes(state);
+                usages.add(new Usage(peer.node(), localHeap.max(), Math.max(reported, localBytes)));
+            } else if (heap != null) {
+                usages.add(new Usage(peer.node(), heap.maxBytes(), heap.usedBytes(state)));
+            }
+        }
+        return usages;
     }
 }

@@ -3,6 +3,7 @@ package registry.server.raft;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import registry.common.identity.ServerStatus;
 import registry.server.state.FeatureLevels;
 
 /**
@@ -55,5 +56,13 @@ public interface StateMachine {
     /** Returns the feature level that the current state requires. May be called by any thread. */
     default int requiredFeatureLevel() {
         return FeatureLevels.BASE;
+    }
+
+    /**
+     * Returns the state of this server's heap. May be called by any thread, and may run a full
+     * garbage collection.
+     */
+    default ServerStatus.Heap reportHeap() {
+        return new ServerStatus.Heap(Runtime.getRuntime().maxMemory(), 0, 0);
     }
 }

@@ -10,7 +10,7 @@ import registry.server.state.Deterministic;
  * @param time the value of {@link registry.server.state.State#time} when the chunk was staged
  */
 @Deterministic
-record RestoreChunk(String restore, int part, byte[] bytes, long time) {
+public record RestoreChunk(String restore, int part, byte[] bytes, long time) {
     String key() {
         return "%s/%08d".formatted(restore, part);
     }

@@ -7,7 +7,10 @@ import java.io.SequenceInputStream;
 import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import registry.api.KvPair;
+import registry.server.kv.KvTable;
 import registry.server.state.Deterministic;
+import registry.server.state.StateCodec;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
@@ -30,9 +33,18 @@ public final class RestoreTable {
     private static final long UPLOAD_TIMEOUT_MILLIS = 60_000;
 
     /**
-     * The estimated heap overhead of one restored row, which is added to the row's encoded size.
+     * The heap that a restored key needs in addition to its encoded size, including the temporary
+     * copies that a restore makes.
      */
-    private static final long ROW_OVERHEAD_BYTES = 250;
+    private static final long KEY_OVERHEAD_BYTES = 300;
+
+    /** Like {@link #KEY_OVERHEAD_BYTES}, for rows that have more fields and secondary indexes. */
+    private static final long ROW_OVERHEAD_BYTES = 1000;
+
+    /** The value of {@code -XX:G1HeapRegionSize} in the launcher. */
+    private static final long HEAP_REGION_BYTES = 2 << 20;
+
+    private static final long ARRAY_HEADER_BYTES = 16;
 
     private RestoreTable() {}
 
@@ -64,13 +76,47 @@ public final class RestoreTable {
      */
     public static long heapBytes(StateView state, String restore) {
         try {
-            return SnapshotArchive.inspect(archive(state, restore)).tables().stream()
-                    .mapToLong(table -> table.bytes() + ROW_OVERHEAD_BYTES * table.rows())
-                    .sum();
+            return heapBytes(SnapshotArchive.inspect(archive(state, restore)));
         } catch (IOException e) {
             // Ignore the error here. It is reported when the restore is committed.
             return 0;
         }
+    }
+
+    static long heapBytes(SnapshotArchive.Contents archive) {
+        long bytes = 0;
+        for (StateCodec.Size table : archive.tables()) {
+            boolean holdsKeys =
+                    table.table().equals(KvTable.PAIRS.name())
+                            || table.table().equals(KvTable.TOMBSTONES.name());
+            bytes +=
+                    table.bytes()
+                            + table.rows() * (holdsKeys ? KEY_OVERHEAD_BYTES : ROW_OVERHEAD_BYTES);
+        }
+        return bytes;
+    }
+
+    /**
+     * Estimates the heap that is lost at the ends of regions, because a value cannot span two of
+     * them. It is up to a third of the size of large values, and no measurement includes it. The
+     * estimate for restored rows covers it, because encoded values are a third larger.
+     */
+    public static long paddingBytes(StateView state) {
+        long bytes = 0;
+        for (KvPair pair : state.table(KvTable.PAIRS).rows().values()) {
+            byte[] value = pair.value();
+            long size = ARRAY_HEADER_BYTES + (value == null ? 0 : value.length);
+            if (size <= HEAP_REGION_BYTES / 2) {
+                bytes += HEAP_REGION_BYTES % size / (HEAP_REGION_BYTES / size);
+            }
+        }
+        return bytes;
+    }
+
+    static long stagedBytes(StateView state) {
+        return state.table(PARTS).rows().values().stream()
+                .mapToLong(part -> part.bytes().length)
+                .sum();
     }
 
     static boolean drop(Tx tx, String restore) {

@@ -17,15 +17,28 @@ public final class RestoreUploader {
 
     /**
      * The size of an uploaded chunk. Base64 encoding makes a chunk one third larger, and the
-     * resulting Raft log entry is still below 1 MB.
+     * resulting Raft log entry is still below 1 MB. Four chunks fit in a heap region of 2 MiB.
      */
-    private static final int CHUNK_BYTES = 512 << 10;
+    private static final int CHUNK_BYTES = 500 << 10;
 
     private final ServerClient servers;
     private final String id = UUID.randomUUID().toString();
 
     public RestoreUploader(ServerClient servers) {
         this.servers = servers;
+    }
+
+    /**
+     * Checks that every server has enough heap for a restore. The leader repeats the check before
+     * it commits, but by then the upload has taken memory from other writes.
+     *
+     * @param archiveBytes the size of the archive's file
+     * @throws ApiException if a heap is too small, or the servers cannot be reached
+     */
+    public void checkHeaps(SnapshotArchive.Contents archive, long archiveBytes) {
+        servers.write(
+                SnapshotEndpoint.CHECK_HEAPS,
+                new SnapshotEndpoint.HeapRequest(archiveBytes + RestoreTable.heapBytes(archive)));
     }
 
     /**

@@ -10,11 +10,13 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.compat.RequestBodyDecoder;
+import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
+import registry.server.feature.HeapAdmission;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
@@ -29,6 +31,7 @@ import registry.server.state.TableDef;
  */
 public record SnapshotEndpoint(
         Proposer proposer,
+        HeapAdmission heapAdmission,
         Consensus consensus,
         List<TableDef<?>> tables,
         String datacenter,
@@ -48,6 +51,12 @@ public record SnapshotEndpoint(
                     ServerRoute.Check.needs(ACL_WRITE),
                     (endpoint, _) -> ReadPlan.now((state, _) -> endpoint.archive(state)));
 
+    /** The heap that a restore needs for its archive and the restored state. */
+    public record HeapRequest(long bytes) {}
+
+    public static final ServerRoute<SnapshotEndpoint> CHECK_HEAPS =
+            ServerRoute.write("PUT", "Snapshot.CheckHeaps", SnapshotEndpoint::checkHeaps);
+
     public static final ServerRoute<SnapshotEndpoint> STAGE =
             step("Snapshot.Stage", RestoreOp.Stage.class);
 
@@ -58,7 +67,7 @@ public record SnapshotEndpoint(
             step("Snapshot.Drop", RestoreOp.Drop.class);
 
     public static final List<ServerRoute<SnapshotEndpoint>> ROUTES =
-            List.of(SAVE, STAGE, COMMIT, DROP);
+            List.of(SAVE, CHECK_HEAPS, STAGE, COMMIT, DROP);
 
     /** Returns a request for an archive that contains every write acknowledged so far. */
     public static ServerRequest save() {
@@ -112,6 +121,14 @@ public record SnapshotEndpoint(
         return ApiResponse.empty(200)
                 .withContentType("application/x-gzip")
                 .withContent(out -> SnapshotArchive.write(info, state, tables, out));
+    }
+
+    private ApiResponse checkHeaps(State state, Authorizer caller, ServerRequest request) {
+        caller.require(ACL_WRITE);
+        long bytes = RequestBodyDecoder.readInternal(request.body(), HeapRequest.class).bytes();
+        // The first chunk of the new restore frees the chunks of an unfinished one.
+        heapAdmission.checkRestore(bytes - RestoreTable.stagedBytes(state));
+        return ApiResponse.json(request, true);
     }
 
     private static ServerRoute<SnapshotEndpoint> step(

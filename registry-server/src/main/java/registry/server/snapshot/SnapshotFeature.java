@@ -41,6 +41,7 @@ public final class SnapshotFeature implements Feature {
     private static SnapshotEndpoint endpoint(ServerContext server) {
         return new SnapshotEndpoint(
                 server.internalProposer(),
+                server.heapAdmission(),
                 server.consensus(),
                 server.tables(),
                 server.config().datacenter(),

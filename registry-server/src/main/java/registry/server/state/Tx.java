@@ -38,6 +38,7 @@ public final class Tx implements StateView {
     private final Set<String> paths = new LinkedHashSet<>();
     private final List<Change<?>> deletions = new ArrayList<>();
     private final List<Change<?>> placed = new ArrayList<>();
+    private final List<Change<?>> overwritten = new ArrayList<>();
     private PMap<TableDef<?>, Table<?>> tables;
     private PSortedMap<String, Long> indexes;
 
@@ -140,7 +141,11 @@ public final class Tx implements StateView {
             checkWritable(schema, def, row);
         }
         Table<R> table = table(def);
-        replacedBytes += bytesOf(table.get(def.key().apply(row)));
+        R old = table.get(def.key().apply(row));
+        if (old != null) {
+            replacedBytes += bytesOf(old);
+            overwritten.add(new Change<>(def, old));
+        }
         tables = tables.plus(def, table.plus(row));
         placed.add(new Change<>(def, row));
     }
@@ -174,9 +179,8 @@ public final class Tx implements StateView {
      * Estimates the memory that a row uses, in bytes. The estimate is a fixed size, plus the length
      * of the value if the row is a KV pair.
      */
-    private static long bytesOf(@Nullable Object row) {
+    private static long bytesOf(Object row) {
         return switch (row) {
-            case null -> 0;
             case KvPair pair when pair.value() != null -> ROW_BYTES + pair.value().length;
             default -> ROW_BYTES;
         };
@@ -284,10 +288,11 @@ public final class Tx implements StateView {
         paths.clear();
         deletions.clear();
         placed.clear();
+        overwritten.clear();
     }
 
     /** Returns whether a restore has replaced the state. A restore wakes all blocking queries. */
-    boolean isReplaced() {
+    public boolean isReplaced() {
         return replaced;
     }
 
@@ -301,6 +306,11 @@ public final class Tx implements StateView {
      */
     public List<Change<?>> placed() {
         return placed;
+    }
+
+    /** Returns every row that a call of {@code put} has replaced. */
+    public List<Change<?>> overwritten() {
+        return overwritten;
     }
 
     /**

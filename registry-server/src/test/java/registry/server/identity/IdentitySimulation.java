@@ -53,7 +53,7 @@ final class IdentitySimulation {
     private static final int MAX_ACTIONS_PER_ROUND = 20;
     private static final ServerStatus.Resources RESOURCES =
             new ServerStatus.Resources(
-                    false, new ServerStatus.Heap(1, false), 1, ServerStatus.ACL_DISABLED);
+                    false, new ServerStatus.Heap(1, 0, 0), 1, ServerStatus.ACL_DISABLED);
 
     final Random random;
     final List<SimulatedHost> hosts = new ArrayList<>();

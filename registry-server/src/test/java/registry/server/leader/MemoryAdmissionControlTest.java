@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.ByteArrayOutputStream;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -16,6 +17,7 @@ import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
+import registry.common.identity.ServerStatus;
 import registry.common.os.HeapMonitor;
 import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
@@ -24,6 +26,7 @@ import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
 import registry.server.preparedquery.QueryOp;
+import registry.server.raft.Consensus;
 import registry.server.raft.LocalConsensus;
 import registry.server.session.SessionOp;
 import registry.server.snapshot.ArchiveInfo;
@@ -57,12 +60,14 @@ class MemoryAdmissionControlTest {
                     new LogProposer(consensus, fsm, new VirtualClock()),
                     store,
                     consensus,
+                    "id-1",
                     new HeapMonitor(
                             40 * MB,
                             () -> live,
                             () -> new HeapMonitor.OldGenUsage(live, live),
                             () -> {},
                             new VirtualClock()),
+                    fsm::stateBytes,
                     Features.tables());
 
     private static Op<?> register(String json) {
@@ -170,18 +175,58 @@ class MemoryAdmissionControlTest {
         }
     }
 
-    @Test
-    void usesSmallestHeapAmongPeers() {
-        live = 25 * MB;
-        assertThat(limit.propose(set("new", 1))).isEqualTo(true);
-        // Server id-2 is not in the Raft configuration, so its full heap is ignored.
-        consensus.reportHeap("id-2", 5 * MB, true);
-        assertThat(limit.propose(set("newer", 1))).isEqualTo(true);
+    private void addPeer(Map<String, ServerStatus.Heap> reports) {
+        consensus.setHeaps(
+                List.of(
+                        consensus.peers().getFirst(),
+                        new Consensus.Peer("id-2", "n2", "127.0.0.2:8300", false, true)),
+                reports);
+    }
 
-        for (boolean isFull : List.of(false, true)) {
-            consensus.reportHeap("id-1", (isFull ? 100 : 32) * MB, isFull);
-            assertRejected(set("newest", 1), "\"n1\"");
+    private ServerStatus.Heap heap(long maxMegabytes, long liveMegabytes) {
+        return new ServerStatus.Heap(maxMegabytes * MB, liveMegabytes * MB, fsm.stateBytes());
+    }
+
+    @Test
+    void fullHeapOfAnyPeerRejectsNewKeys() {
+        for (long max : List.of(20L, 100L)) {
+            addPeer(Map.of("id-2", heap(max, max * 4 / 5)));
+            assertRejected(set("new", 1), "\"n2\"");
+            assertThat(limit.pressure().rejectsNewKeys()).isTrue();
         }
+    }
+
+    @Test
+    void memoryOfLeaderDoesNotCountAgainstSmallerPeer() {
+        addPeer(Map.of("id-2", heap(16, 4)));
+        assertThat(limit.propose(set("new", 1))).isEqualTo(true);
+        assertThat(limit.pressure().servers()).isEmpty();
+    }
+
+    @Test
+    void ignoresPeerWithoutReportAndReportWithoutPeer() {
+        addPeer(Map.of("id-3", heap(5, 5)));
+        assertThat(limit.propose(set("new", 1))).isEqualTo(true);
+        limit.checkRestore(10 * MB);
+    }
+
+    @Test
+    void restoreAllowsForUnusableEndsOfHeapRegions() {
+        limit.checkRestore(17 * MB);
+        for (int i = 0; i < 6; i++) {
+            limit.propose(set("large" + i, 512 << 10));
+        }
+        assertThatThrownBy(() -> limit.checkRestore(17 * MB)).hasMessageContaining(HEAP_FULL_ERROR);
+    }
+
+    @Test
+    void rejectsRestoreUntilPeerHasSuggestedHeap() {
+        live = 10 * MB;
+        addPeer(Map.of("id-2", heap(24, 10)));
+        assertThatThrownBy(() -> limit.checkRestore(20 * MB))
+                .hasMessageContainingAll(HEAP_FULL_ERROR + "\"n2\"", "set REGISTRY_HEAP=64m");
+        addPeer(Map.of("id-2", heap(40, 10)));
+        limit.checkRestore(20 * MB);
     }
 
     @Test
@@ -196,9 +241,8 @@ class MemoryAdmissionControlTest {
                 archive);
         limit.propose(new RestoreOp.Stage("r", 0, archive.toByteArray()));
         live = 29 * MB;
-        assertRejected(
-                new RestoreOp.Commit("r", 1),
-                "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
+        assertThatThrownBy(() -> limit.propose(new RestoreOp.Commit("r", 1)))
+                .hasMessageContainingAll(HEAP_FULL_ERROR + "\"n1\"", "set REGISTRY_HEAP=128m");
         live = 20 * MB;
         assertThat(limit.propose(new RestoreOp.Commit("r", 1))).isEqualTo(true);
     }

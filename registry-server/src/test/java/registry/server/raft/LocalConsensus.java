@@ -26,6 +26,7 @@ public final class LocalConsensus implements Consensus {
     private volatile boolean leading = true;
     private volatile String followed = "";
     private volatile long lastContactMillis;
+    private volatile List<Peer> peers = List.of(SELF);
 
     public LocalConsensus(StateMachine stateMachine) {
         this.stateMachine = stateMachine;
@@ -138,7 +139,7 @@ public final class LocalConsensus implements Consensus {
 
     @Override
     public List<Peer> peers() {
-        return List.of(SELF);
+        return peers;
     }
 
     @Override
@@ -168,8 +169,9 @@ public final class LocalConsensus implements Consensus {
 
     private volatile Map<String, ServerStatus.Heap> heaps = Map.of();
 
-    public void reportHeap(String nodeId, long maxBytes, boolean isFull) {
-        heaps = Map.of(nodeId, new ServerStatus.Heap(maxBytes, isFull));
+    public void setHeaps(List<Peer> servers, Map<String, ServerStatus.Heap> reports) {
+        peers = servers;
+        heaps = Map.copyOf(reports);
     }
 
     @Override

@@ -80,9 +80,8 @@ final class SnapshotRoutes {
             InputStream upload = request.upload();
             DiskIo.run(() -> receive(upload, file));
             report = DiskIo.call(() -> convertConsulSnapshot(file));
-            if (report.isEmpty()) {
-                DiskIo.run(() -> verify(file));
-            }
+            restore.checkHeaps(
+                    DiskIo.call(() -> verify(file)), DiskIo.call(() -> Files.size(file)));
             try (InputStream in = Files.newInputStream(file)) {
                 restore.run(in);
             }
@@ -154,9 +153,9 @@ final class SnapshotRoutes {
         }
     }
 
-    private static void verify(Path file) {
+    private static SnapshotArchive.Contents verify(Path file) {
         try (InputStream in = Files.newInputStream(file)) {
-            SnapshotArchive.inspect(in);
+            return SnapshotArchive.inspect(in);
         } catch (IOException e) {
             throw ApiException.rejected(DurableFiles.explain(e));
         }

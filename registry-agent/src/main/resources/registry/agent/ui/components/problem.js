@@ -23,6 +23,7 @@ const GUIDES = {
     certificate_expiry: 'guides/tls.md#renew-a-certificate',
     acl_replication: 'guides/federation.md#replicate-acls-between-datacenters',
     acl_mismatch: 'guides/enable-acls.md',
+    heap_usage: 'guides/sizing.md#prevent-out-of-memory-errors',
     checks_failing: 'guides/troubleshooting.md#a-service-is-down-or-degraded',
     requests_failing: 'guides/troubleshooting.md#requests-fail-although-all-checks-pass',
     instances_unreachable: 'guides/troubleshooting.md#haproxy-returns-503',

@@ -5,41 +5,25 @@ import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {hasNoLeader, healthSummary, query} from '../lib/store.js';
 import {confirmed, serversHealth, serverState, serverStates} from '../lib/summary.js';
-import {DocsLink} from '../components/docs.js';
-import {ListResult, Notice, PageHeader, Pending, Section} from '../components/page.js';
+import {ListResult, PageHeader, Pending, Section} from '../components/page.js';
 import {statusColumn, Table} from '../components/table.js';
 import {Age, NodeLink} from '../components/text.js';
 
 const AUTOPILOT_STATE = '/v1/operator/autopilot/state';
 const MEMBERS = '/v1/agent/members';
-const AGENT_SELF = '/v1/agent/self';
 
 /** The names of the gossip statuses, indexed by their number in the API. */
 const MEMBER_STATES = ['none', 'alive', 'leaving', 'left', 'failed'];
 
-const HEAP_WARNING_PERCENT = 50;
-
 export const clusterPage = {
     title: () => 'Cluster',
     // The agent endpoints cannot report on a remote datacenter.
-    polls: () => remoteDatacenter ? [AUTOPILOT_STATE] : [AUTOPILOT_STATE, MEMBERS, AGENT_SELF],
+    polls: () => remoteDatacenter ? [AUTOPILOT_STATE] : [AUTOPILOT_STATE, MEMBERS],
     View: ({search}) => html`
         <${PageHeader} title="Cluster" docs="concepts/architecture.md"/>
-        <${HeapWarning}/>
         <${Section} title="Servers"><${Servers} search=${search}/><//>
         ${!remoteDatacenter && html`<${Section} title="Agents"><${Agents} search=${search}/><//>`}`,
 };
-
-function HeapWarning() {
-    const agent = query(AGENT_SELF).data;
-    const percent = agent?.Stats.runtime.heap_used_percent;
-    return percent >= HEAP_WARNING_PERCENT && html`
-        <${Notice} status="warning">
-            ${sanitize(agent.Config.NodeName)} uses ${percent}% of its heap. Servers reject new data
-            when the heap is nearly full.${' '}
-            <${DocsLink} page="guides/sizing.md#set-the-heap-size">How to set the heap size<//>
-        <//>`;
-}
 
 function Servers({search}) {
     const result = query(AUTOPILOT_STATE);

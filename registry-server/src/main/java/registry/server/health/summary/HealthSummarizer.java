@@ -19,6 +19,7 @@ import registry.common.acl.Resource;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.server.catalog.CatalogTable;
+import registry.server.feature.HeapAdmission;
 import registry.server.members.ClusterMembers;
 import registry.server.raft.Consensus;
 import registry.server.session.SessionRow;
@@ -33,6 +34,7 @@ final class HealthSummarizer {
     private final MembershipView members;
     private final VoterTracker voters;
     private final Supplier<List<Problem>> otherProblems;
+    private final HeapAdmission heapAdmission;
     private final LongSupplier clusterTime;
     private final Clock clock;
 
@@ -58,6 +60,7 @@ final class HealthSummarizer {
             MembershipView members,
             VoterTracker voters,
             Supplier<List<Problem>> otherProblems,
+            HeapAdmission heapAdmission,
             LongSupplier clusterTime,
             Clock clock) {
         this.store = store;
@@ -65,6 +68,7 @@ final class HealthSummarizer {
         this.members = members;
         this.voters = voters;
         this.otherProblems = otherProblems;
+        this.heapAdmission = heapAdmission;
         this.clusterTime = clusterTime;
         this.clock = clock;
     }
@@ -118,6 +122,7 @@ final class HealthSummarizer {
                         now));
         problems.addAll(
                 ClusterFindings.of(cluster.foreign(all), consensus.statuses(), caller, now));
+        HeapProblem.of(heapAdmission.pressure(), caller).ifPresent(problems::add);
         HealthSummary summary = evaluator.evaluate(problems);
         Map<String, @Nullable Instant> times = firstSeen;
         summary.problems()

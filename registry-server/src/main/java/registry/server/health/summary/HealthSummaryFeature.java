@@ -57,6 +57,7 @@ public final class HealthSummaryFeature implements Feature {
                         server.members(),
                         voters,
                         () -> otherProblems(server),
+                        server.heapAdmission(),
                         server.clusterTime(),
                         server.clock());
         var recorder = new StateRecorder(server.internalProposer());
