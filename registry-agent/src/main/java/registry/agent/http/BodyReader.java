@@ -10,7 +10,6 @@ import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.Request;
 import registry.agent.config.AgentConfig.Limits;
 import registry.agent.http.RouteMatch.Routed;
-import registry.agent.http.listener.ConnectionMemory;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
 import registry.rpc.RouteFlag;
@@ -111,17 +110,10 @@ final class BodyReader {
             throw tooLarge(route, contentLength);
         }
         int limit = limit(route);
-        // Jetty buffers an HTTP/2 body while this thread waits for the token.
-        long unreadBytes =
-                DisconnectWatch.isHttp2(request)
-                        ? Math.min(
-                                contentLength < 0 ? limit : contentLength,
-                                ConnectionMemory.HTTP2_STREAM_WINDOW_BYTES)
-                        : 0;
         // One spare byte lets the last read find the end of the body.
         long maxCapacity = (contentLength < 0 ? limit : contentLength) + 1;
         var body = new byte[(int) Math.min(maxCapacity, SMALL_BODY_BYTES)];
-        memory.charge(body.length + unreadBytes);
+        memory.charge(body.length);
         InputStream in = Content.Source.asInputStream(request);
         long startNanos = System.nanoTime();
         long total = 0;
@@ -130,10 +122,9 @@ final class BodyReader {
             long knownLength = Math.max(total, contentLength);
             boolean isDraining = knownLength > limit;
             if (!isAuthorized && !isDraining && knownLength > SMALL_BODY_BYTES) {
+                memory.chargeUnreadInput();
                 // The client should not upload a large body only to be denied.
-                try (var _ = memory.interruptOnClose()) {
-                    dispatcher.authorizeEarly(routed);
-                }
+                dispatcher.authorizeEarly(routed);
                 isAuthorized = true;
             }
             if (!isDraining && total == body.length) {
@@ -158,7 +149,13 @@ final class BodyReader {
         if (total > limit) {
             throw tooLarge(route, total);
         }
-        memory.charge(total - body.length - unreadBytes);
+        // Jetty discards the rest of a body when its stream is reset. A concurrent read can then
+        // find the end of the body before it finds the failure.
+        Content.Chunk end = request.read();
+        if (end != null && Content.Chunk.isFailure(end)) {
+            throw new IOException("failed to read the request body", end.getFailure());
+        }
+        memory.charge(total - body.length);
         return Arrays.copyOf(body, (int) total);
     }
 

@@ -33,7 +33,9 @@ final class DisconnectWatch implements Callback {
 
     private final EndPoint endPoint;
     private final Connection connection;
+    private final RequestMemory memory;
     private final Runnable onDisconnect;
+    private final Runnable onFull;
 
     /** The number of read-ahead bytes that still fit in the connection's input buffer. */
     @GuardedBy("this")
@@ -45,7 +47,12 @@ final class DisconnectWatch implements Callback {
     @GuardedBy("this")
     private boolean done;
 
-    private DisconnectWatch(Request request, Runnable onDisconnect) {
+    private volatile boolean hasPipelined;
+
+    private DisconnectWatch(
+            Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
+        this.memory = memory;
+        this.onFull = onFull;
         connection = request.getConnectionMetaData().getConnection();
         endPoint = connection.getEndPoint();
         this.onDisconnect = onDisconnect;
@@ -53,22 +60,21 @@ final class DisconnectWatch implements Callback {
     }
 
     /**
-     * Starts watching for a disconnect. Must be called before the response is written. With HTTP/1,
-     * the request's body must have been read. If pipelined requests fill the buffer, a disconnect
-     * is not detected until the response is written.
+     * Starts watching an HTTP/1 connection. Must be called after the request's body has been read,
+     * and before the response is written. The actions must not block, and may be called after the
+     * response has been sent.
      *
-     * @param onDisconnect called when the client disconnects, which may be after the response has
-     *     been sent. Must not block.
+     * @param onDisconnect called when the client closes or half-closes the connection
+     * @param onFull called when pipelined requests have filled the buffer. A disconnect is then not
+     *     detected until the response is written.
      */
-    static void start(Request request, Runnable onDisconnect) {
-        if (isHttp2(request)) {
-            request.addFailureListener(cause -> onDisconnect.run());
-            return;
-        }
-        var watch = new DisconnectWatch(request, onDisconnect);
+    static void start(
+            Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
+        var watch = new DisconnectWatch(request, memory, onDisconnect, onFull);
         watch.keepPipelined();
         request.addHttpStreamWrapper(stream -> new StopOnCompletion(stream, watch));
         watch.arm();
+        watch.chargePipelined();
     }
 
     static boolean isHttp2(Request request) {
@@ -79,6 +85,7 @@ final class DisconnectWatch implements Callback {
         if (connection instanceof Connection.UpgradeFrom from) {
             ByteBuffer pipelined = from.onUpgradeFrom();
             if (pipelined != null) {
+                hasPipelined = true;
                 freeBytes -= pipelined.remaining();
                 ((Connection.UpgradeTo) connection).onUpgradeTo(pipelined);
             }
@@ -86,9 +93,14 @@ final class DisconnectWatch implements Callback {
     }
 
     private synchronized void arm() {
-        if (!done && freeBytes > 0) {
+        if (done) {
+            return;
+        }
+        if (freeBytes > 0) {
             armed = true;
             endPoint.tryFillInterested(this);
+        } else {
+            onFull.run();
         }
     }
 
@@ -114,6 +126,13 @@ final class DisconnectWatch implements Callback {
     public void succeeded() {
         if (readAhead()) {
             onDisconnect.run();
+        }
+        chargePipelined();
+    }
+
+    private void chargePipelined() {
+        if (hasPipelined) {
+            memory.chargeUnreadInput();
         }
     }
 
@@ -145,12 +164,11 @@ final class DisconnectWatch implements Callback {
             return true;
         }
         if (filled > 0) {
+            hasPipelined = true;
             freeBytes -= filled;
             ((Connection.UpgradeTo) connection).onUpgradeTo(scratch);
         }
-        if (freeBytes > 0) {
-            endPoint.tryFillInterested(this);
-        }
+        arm();
         return false;
     }
 

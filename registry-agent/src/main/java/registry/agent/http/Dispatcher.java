@@ -63,7 +63,18 @@ final class Dispatcher {
      * Calls the route's handler, which may block. Any exception is converted to an error response.
      */
     ApiResponse dispatch(Routed routed) {
-        return Objects.requireNonNull(invoke(routed, routed.route().handler()::handle));
+        return dispatch(routed, () -> {});
+    }
+
+    /** Like {@link #dispatch(Routed)}, but runs an action between the ACL check and the handler. */
+    ApiResponse dispatch(Routed routed, Runnable onAuthorized) {
+        return Objects.requireNonNull(
+                invoke(
+                        routed,
+                        request -> {
+                            onAuthorized.run();
+                            return routed.route().handler().handle(request);
+                        }));
     }
 
     /**

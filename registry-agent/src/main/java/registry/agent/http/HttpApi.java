@@ -10,6 +10,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.HttpStatus;
+import org.eclipse.jetty.io.ArrayByteBufferPool;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.NetworkConnectionLimit;
 import org.eclipse.jetty.server.Request;
@@ -46,7 +47,7 @@ import registry.rpc.ServerClient;
  * <ol>
  *   <li>{@link PerClientConnectionLimiter} enforces the connection limits.
  *   <li>{@link RequestRouter} applies the access rules and finds the route.
- *   <li>{@link Exchange} reserves memory and moves blocking work to a virtual thread.
+ *   <li>{@link Exchange} reserves memory and moves blocking work to a {@link RequestThread}.
  *   <li>{@link BodyReader} reads the body.
  *   <li>{@link Dispatcher} checks ACL permissions and calls the route's handler.
  *   <li>{@link ResponseWriter} or {@link JavalinRoutes} compresses and writes the response.
@@ -60,6 +61,9 @@ public final class HttpApi implements AutoCloseable {
 
     private static final int MIN_THREADS = 4;
     private static final int MAX_THREADS = 32;
+
+    /** The memory of the I/O buffers that are kept for reuse. */
+    private static final int MAX_POOLED_BYTES = 2 << 20;
 
     // Visible for testing.
     final ClientQuota blockingQueries = MemoryBudget.BLOCKING_QUERIES.newQuota();
@@ -118,8 +122,11 @@ public final class HttpApi implements AutoCloseable {
         // After a burst of requests, stop all threads that have been idle for a minute. By default,
         // Jetty stops only one idle thread per minute.
         threads.setMaxEvictCount(Integer.MAX_VALUE);
-        var jetty = new Server(threads);
-        jetty.setErrorHandler(HttpApi::writeError);
+        var buffers =
+                new ArrayByteBufferPool(
+                        0, -1, -1, Integer.MAX_VALUE, MAX_POOLED_BYTES, MAX_POOLED_BYTES);
+        var jetty = new Server(threads, null, buffers);
+        jetty.setErrorHandler(this::writeError);
         // At this limit, new connections are not accepted until others close.
         jetty.addBean(new NetworkConnectionLimit(FileDescriptorLimit.share(10), jetty));
         return jetty;
@@ -201,7 +208,12 @@ public final class HttpApi implements AutoCloseable {
      * Writes the response for an error that Jetty handles, such as a malformed request or oversized
      * headers.
      */
-    private static boolean writeError(Request request, Response response, Callback callback) {
+    private boolean writeError(Request request, Response response, Callback callback) {
+        if (DisconnectWatch.isHttp2(request)) {
+            // The request may not have reached the RootHandler, and flow control can delay this
+            // response on every stream of the connection.
+            var _ = new RequestMemory(connections, request);
+        }
         int status = response.getStatus();
         if (status == HttpStatus.HTTP_VERSION_NOT_SUPPORTED_505
                 || status == HttpStatus.NOT_IMPLEMENTED_501) {

@@ -24,6 +24,7 @@ import org.eclipse.jetty.util.component.ContainerLifeCycle;
 import org.jspecify.annotations.Nullable;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
+import registry.common.os.DiskIo;
 import registry.rpc.ApiResponse;
 import registry.rpc.Header;
 
@@ -100,14 +101,19 @@ final class JavalinRoutes extends ContainerLifeCycle {
 
     private synchronized ServletContextHandler context() {
         if (context == null) {
-            var starting = new ServletContextHandler();
-            starting.setServer(server);
-            starting.addServlet(
-                    new ServletHolder(Javalin.create(this::configure).javalinServlet()), "/*");
-            addManaged(starting);
-            context = starting;
+            // Start on another thread, because a disconnect interrupts this one.
+            context = DiskIo.call(this::startContext);
         }
         return context;
+    }
+
+    private ServletContextHandler startContext() {
+        var starting = new ServletContextHandler();
+        starting.setServer(server);
+        starting.addServlet(
+                new ServletHolder(Javalin.create(this::configure).javalinServlet()), "/*");
+        addManaged(starting);
+        return starting;
     }
 
     private void configure(JavalinConfig config) {

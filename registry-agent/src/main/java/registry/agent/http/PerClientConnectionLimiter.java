@@ -16,7 +16,6 @@ import registry.agent.http.listener.ConnectionMemory;
 import registry.common.limit.ClientKey;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.MemoryBudget;
-import registry.common.task.Cancellation;
 import registry.rpc.ApiResponse;
 
 /**
@@ -43,9 +42,9 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
      *
      * @param client stored here because Jetty no longer reports it after the connection has closed.
      *     A Unix socket has the wildcard address.
-     * @param waiters the requests to cancel when the connection closes
+     * @param closeListeners the actions that end the connection's requests
      */
-    private record Open(InetAddress client, Set<Cancellation> waiters) {}
+    private record Open(InetAddress client, Set<Runnable> closeListeners) {}
 
     private static final InetAddress UNIX_SOCKET = InetAddress.ofLiteral("0.0.0.0");
 
@@ -102,7 +101,7 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
             open.release(closed.client(), connection);
             rejected.remove(connection);
             release(closed.client());
-            closed.waiters().forEach(Cancellation::cancel);
+            closed.closeListeners().forEach(Runnable::run);
         }
     }
 
@@ -114,21 +113,21 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
         }
     }
 
-    /** Arranges for a wait to be canceled when the connection closes, or now if it has closed. */
-    void addWaiter(Connection connection, Cancellation wait) {
+    /** Runs a listener at least once when the connection closes, or now if it has closed. */
+    void addCloseListener(Connection connection, Runnable listener) {
         Open known = connections.get(connection);
         if (known != null) {
-            known.waiters().add(wait);
+            known.closeListeners().add(listener);
         }
         if (!connections.containsKey(connection)) {
-            wait.cancel();
+            listener.run();
         }
     }
 
-    void removeWaiter(Connection connection, Cancellation wait) {
+    void removeCloseListener(Connection connection, Runnable listener) {
         Open known = connections.get(connection);
         if (known != null) {
-            known.waiters().remove(wait);
+            known.closeListeners().remove(listener);
         }
     }
 

@@ -3,9 +3,10 @@ package registry.agent.http;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import org.eclipse.jetty.http.HttpField;
 import org.eclipse.jetty.io.Connection;
+import org.eclipse.jetty.io.EndPoint;
 import org.eclipse.jetty.server.Request;
+import org.eclipse.jetty.server.internal.HttpConnection;
 import registry.api.json.Strings;
-import registry.common.task.Cancellation;
 
 /**
  * The memory accounting of one HTTP request. The request, the part of its body that has arrived and
@@ -26,6 +27,12 @@ final class RequestMemory {
 
     private static final int BYTES_PER_PARAMETER = 160;
 
+    /** The memory of the buffers that hold an HTTP/1 connection's unread input. */
+    private static final int INPUT_BYTES = 8 << 10;
+
+    /** The memory of the input buffers with TLS, for encrypted, decrypted and unparsed bytes. */
+    private static final int TLS_INPUT_BYTES = 56 << 10;
+
     private final PerClientConnectionLimiter connections;
     private final Connection connection;
     private final long requestBytes;
@@ -36,6 +43,9 @@ final class RequestMemory {
     @GuardedBy("this")
     private boolean completed;
 
+    @GuardedBy("this")
+    private boolean isInputCharged;
+
     /** Charges a request to its connection until the request completes. */
     RequestMemory(PerClientConnectionLimiter connections, Request request) {
         this.connections = connections;
@@ -43,6 +53,11 @@ final class RequestMemory {
         requestBytes = sizeOf(request);
         charge(requestBytes);
         Request.addCompletionListener(request, _ -> complete());
+        if (connection instanceof HttpConnection http1
+                && !http1.isRequestBufferEmpty()
+                && !BodyReader.hasBody(request)) {
+            chargeUnreadInput();
+        }
     }
 
     private static long sizeOf(Request request) {
@@ -75,6 +90,23 @@ final class RequestMemory {
         connections.charge(connection, deltaBytes);
     }
 
+    /**
+     * Charges the buffers in which a large body or pipelined requests wait, once per request. An
+     * HTTP/2 connection charges each frame instead.
+     */
+    void chargeUnreadInput() {
+        synchronized (this) {
+            if (isInputCharged || !(connection instanceof HttpConnection)) {
+                return;
+            }
+            isInputCharged = true;
+        }
+        charge(
+                connection.getEndPoint() instanceof EndPoint.Wrapper
+                        ? TLS_INPUT_BYTES
+                        : INPUT_BYTES);
+    }
+
     private void complete() {
         long bytes;
         synchronized (this) {
@@ -82,25 +114,5 @@ final class RequestMemory {
             bytes = chargedBytes;
         }
         connections.charge(connection, -bytes);
-    }
-
-    /** A section of a request that ends when it is closed. */
-    interface Section extends AutoCloseable {
-        @Override
-        void close();
-    }
-
-    /**
-     * Interrupts the current thread if the connection closes during the section. Nothing accounts
-     * for the request from then on, so it must not keep waiting.
-     */
-    Section interruptOnClose() {
-        var wait = new Cancellation();
-        connections.addWaiter(connection, wait);
-        wait.begin();
-        return () -> {
-            wait.end();
-            connections.removeWaiter(connection, wait);
-        };
     }
 }

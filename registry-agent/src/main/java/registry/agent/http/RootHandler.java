@@ -70,7 +70,10 @@ final class RootHandler extends Handler.Abstract {
             services.writer().send(request, response, callback, rejection);
             return true;
         }
-        dispatch(router.route(request), request, response, callback, memory);
+        var thread =
+                new RequestThread(
+                        connections, services.virtualThreads(), request, response, callback);
+        dispatch(router.route(request), request, response, callback, memory, thread);
         return true;
     }
 
@@ -79,37 +82,27 @@ final class RootHandler extends Handler.Abstract {
             Request request,
             Response response,
             Callback callback,
-            RequestMemory memory) {
+            RequestMemory memory,
+            RequestThread thread) {
         switch (routing) {
             case RouteMatch.Deferred(Supplier<RouteMatch> lookup) ->
-                    services.execute(
-                            request,
-                            () -> {
-                                try {
-                                    dispatch(lookup.get(), request, response, callback, memory);
-                                } catch (RuntimeException e) {
-                                    Response.writeError(request, response, callback, e);
-                                }
-                            });
+                    thread.execute(() ->
+                            dispatch(lookup.get(), request, response, callback, memory, thread));
             case Immediate(ApiResponse result) when BodyReader.hasBody(request) ->
-                    services.execute(
-                            request,
-                            () -> {
-                                boolean keepAlive = BodyReader.drain(request);
-                                services.writer()
-                                        .send(
-                                                request,
-                                                response,
-                                                callback,
-                                                keepAlive
-                                                        ? result
-                                                        : result.with("Connection", "close"));
-                            });
+                    thread.execute(() -> {
+                        boolean keepAlive = BodyReader.drain(request);
+                        services.writer()
+                                .send(
+                                        request,
+                                        response,
+                                        callback,
+                                        keepAlive ? result : result.with("Connection", "close"));
+                    });
             case Immediate(ApiResponse result) ->
                     services.writer().send(request, response, callback, result);
             case Routed routed -> {
                 logAccess(request, routed);
-                new Exchange(services, request, response, callback, routed, memory).start();
+                new Exchange(services, request, response, callback, routed, memory, thread).start();
             }
         }
     }

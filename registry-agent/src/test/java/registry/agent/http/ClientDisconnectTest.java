@@ -21,6 +21,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -143,6 +144,7 @@ class ClientDisconnectTest {
         }
     }
 
+    /** With a full buffer, a disconnect would go unnoticed, so the query must stop waiting. */
     @Test
     void servesPipelinedRequestsThatExceedBuffer() throws IOException {
         try (Wire wire = api.wire()) {
@@ -153,9 +155,7 @@ class ClientDisconnectTest {
                 requests.append(requestText("GET", "/v1/kv/none"));
             }
             wire.send(requests.toString());
-            assertThat(api.servers.blocked).hasSize(1);
-            api.servers.change();
-            assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
+            assertThat(wire.response().header("X-Consul-Index")).isEqualTo("7");
             for (int n = 0; n < 300; n++) {
                 assertThat(wire.response().status()).isEqualTo(404);
             }
@@ -202,6 +202,21 @@ class ClientDisconnectTest {
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
             wire.get("/v1/kv/none");
             assertThat(wire.response().status()).isEqualTo(404);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "Content-Length: 1\r\n\r\nx",
+                "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\nTrailer: a\r\n\r\n"
+            })
+    void respondsOnHalfCloseAfterBody(String rest) throws IOException {
+        try (Wire wire = api.wire()) {
+            wire.send("GET " + BLOCKING_QUERY + "7 HTTP/1.1\r\nHost: localhost\r\n" + rest);
+            awaitBlockedQueries(1);
+            wire.socket.shutdownOutput();
+            assertThat(wire.response().header("X-Consul-Index")).isEqualTo("7");
         }
     }
 

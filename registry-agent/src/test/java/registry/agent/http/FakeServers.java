@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import registry.api.ApiException;
@@ -46,6 +47,9 @@ final class FakeServers implements ServerClient {
      */
     volatile boolean busy;
 
+    /** A latch that writes wait for before they are applied. */
+    volatile CountDownLatch writeBarrier = new CountDownLatch(0);
+
     /** Increments the index and wakes the blocking queries that wait on an earlier index. */
     synchronized void change() {
         long now = index.incrementAndGet();
@@ -68,6 +72,7 @@ final class FakeServers implements ServerClient {
             if (recording) {
                 writes.add(request);
             }
+            writeBarrier.await();
             values.put(request.name(), request.body());
             change();
             return ApiResponse.json(Json.write(true)).withIndex(0);

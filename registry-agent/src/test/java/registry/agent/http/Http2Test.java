@@ -16,8 +16,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import registry.common.limit.MemoryBudget;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
@@ -108,6 +111,56 @@ class Http2Test {
         awaitBlockedQueries(50);
         client.shutdownNow();
         awaitBlockedQueries(0);
+    }
+
+    @Test
+    void cancelsQueuedReadWhenStreamIsReset() throws Exception {
+        start("");
+        api.servers.busy = true;
+        var read = client.sendAsync(get("/v1/catalog/nodes"), BodyHandlers.ofString());
+        awaitBlockedQueries(1);
+        read.cancel(true);
+        awaitBlockedQueries(0);
+    }
+
+    @Test
+    void completesStartedWriteWhenStreamIsReset() throws Exception {
+        start("");
+        var proceed = new CountDownLatch(1);
+        api.servers.writeBarrier = proceed;
+        HttpRequest put =
+                HttpRequest.newBuilder(uri("/v1/kv/a"))
+                        .PUT(HttpRequest.BodyPublishers.ofString("x"))
+                        .build();
+        var write = client.sendAsync(put, BodyHandlers.ofString());
+        await().until(() -> api.servers.writes.size() == 1);
+        // The agent handles resets in order, so the end of this query proves that it saw both.
+        var query = startBlockingQueries(1).getFirst();
+        awaitBlockedQueries(1);
+        write.cancel(true);
+        query.cancel(true);
+        awaitBlockedQueries(0);
+        assertThat(api.http.writes.forSize(0).used()).isPositive();
+        proceed.countDown();
+        await().until(() -> api.servers.values.containsKey("a"));
+        await().until(() -> api.http.writes.forSize(0).used() == 0);
+    }
+
+    /** The uploads add up to more than the budget, so each must return its charge. */
+    @Test
+    @Tag("soak")
+    void keepsConnectionAcrossManyUploads() throws Exception {
+        start("");
+        api.servers.recording = false;
+        var staying = startBlockingQueries(1).getFirst();
+        awaitBlockedQueries(1);
+        HttpRequest.BodyPublisher body = HttpRequest.BodyPublishers.ofByteArray(new byte[200_000]);
+        for (long sent = 0; sent < MemoryBudget.CONNECTIONS.bytes(); sent += 200_000) {
+            HttpRequest put = HttpRequest.newBuilder(uri("/v1/none")).PUT(body).build();
+            assertThat(client.send(put, BodyHandlers.discarding()).statusCode()).isEqualTo(404);
+        }
+        api.servers.change();
+        assertThat(staying.get().headers().firstValue("X-Consul-Index")).hasValue("8");
     }
 
     @Test

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.ReadOptions;
+import registry.agent.http.route.RequestContext;
 import registry.agent.http.route.RequestTarget;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteHandler;
@@ -256,8 +257,8 @@ final class ForwardingHandler {
         try {
             response = serverClient.call(request);
         } catch (InterruptedException e) {
-            if (request.minIndex() == 0 && !request.params().containsKey("filter")) {
-                // Nothing watches this read for a half-close, so its connection is gone.
+            boolean isWatched = request.minIndex() != 0 || request.params().containsKey("filter");
+            if (!isWatched || RequestContext.isAbandoned()) {
                 throw e;
             }
             // The interrupt means that the client has closed the connection. The client may have

@@ -5,9 +5,6 @@ import org.eclipse.jetty.io.Connection;
 /** The accounting of the memory that open connections hold. */
 public interface ConnectionMemory extends Connection.Listener {
 
-    /** The flow control window of an HTTP/2 stream, which limits its unread body. */
-    int HTTP2_STREAM_WINDOW_BYTES = 64 << 10;
-
     /** Adds to a connection's size until it closes. This may close it or other connections. */
     void charge(Connection connection, long bytes);
 }

@@ -1,6 +1,7 @@
 package registry.agent.http.listener;
 
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
@@ -85,23 +86,26 @@ final class FairEndPoint extends SocketChannelEndPoint {
         Thread lastReader = reader;
         if (Invocable.getInvocationType(task) == Invocable.InvocationType.BLOCKING) {
             // A task that may block, such as a TLS handshake, must run on a virtual thread.
-            pendingTasks.incrementAndGet();
+            AtomicInteger pending = pendingTasks;
+            Runnable whileOpen = whileReachable(task);
+            pending.incrementAndGet();
             FairScheduler.REQUESTS.execute(
                     client,
                     virtualThreads,
                     () -> {
                         try {
-                            task.run();
+                            whileOpen.run();
                         } finally {
-                            pendingTasks.decrementAndGet();
+                            pending.decrementAndGet();
                         }
                     });
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
             // A virtual thread is waiting for more of the request body, and the task only wakes
             // that thread. Queue the wakeup, so that the thread resumes when the scheduler next
             // serves this client.
+            Runnable whileOpen = whileReachable(task);
             FairScheduler.REQUESTS.resume(
-                    client, lastReader, () -> Invocable.invokeNonBlocking(task));
+                    client, lastReader, () -> Invocable.invokeNonBlocking(whileOpen));
         } else {
             runOnSelector(task);
         }
@@ -122,9 +126,26 @@ final class FairEndPoint extends SocketChannelEndPoint {
     /**
      * Queues a non-blocking task to run on the selector thread. The selector runs the queued tasks
      * of different clients in round-robin order.
+     *
+     * @param task the connection, or one of this endpoint's own tasks
      */
     void runOnSelector(Runnable task) {
-        selectorQueue.add(client, () -> Invocable.invokeNonBlocking(task));
+        Runnable whileOpen = whileReachable(task);
+        selectorQueue.add(client, () -> Invocable.invokeNonBlocking(whileOpen));
+    }
+
+    /**
+     * Wraps a task so that a queue does not keep the buffers of a closed connection. The endpoint
+     * must reference the task. The selector references the endpoint for as long as it is open.
+     */
+    private static Runnable whileReachable(Runnable task) {
+        var reference = new WeakReference<>(task);
+        return () -> {
+            Runnable reachable = reference.get();
+            if (reachable != null) {
+                reachable.run();
+            }
+        };
     }
 
     /**

@@ -93,6 +93,10 @@ final class Http1Connections extends HttpConnectionFactory {
                                             ? parseHost(field)
                                             : field);
                         }
+
+                        // No route uses trailers, so discard them.
+                        @Override
+                        public void parsedTrailer(HttpField field) {}
                     };
             return handler;
         }

@@ -13,10 +13,8 @@ import java.util.concurrent.Executor;
 import jdk.net.ExtendedSocketOptions;
 import org.eclipse.jetty.alpn.server.ALPNServerConnectionFactory;
 import org.eclipse.jetty.http.UriCompliance;
-import org.eclipse.jetty.http2.server.HTTP2ServerConnectionFactory;
 import org.eclipse.jetty.io.ManagedSelector;
 import org.eclipse.jetty.io.SocketChannelEndPoint;
-import org.eclipse.jetty.io.WindowRateControl;
 import org.eclipse.jetty.server.ConnectionFactory;
 import org.eclipse.jetty.server.HostHeaderCustomizer;
 import org.eclipse.jetty.server.HttpConfiguration;
@@ -45,9 +43,6 @@ public final class HttpListeners implements AutoCloseable {
     private static final int INPUT_BUFFER_BYTES = 8 << 10;
 
     private static final int MAX_HTTP2_HEADER_BYTES = 32 << 10;
-
-    /** The maximum number of concurrent requests on one HTTP/2 connection. */
-    private static final int MAX_STREAMS = 1_000;
 
     /** The idle time before the first TCP keepalive probe. */
     private static final int KEEPALIVE_IDLE_SECONDS = 2;
@@ -135,22 +130,14 @@ public final class HttpListeners implements AutoCloseable {
         }
     }
 
-    private HTTP2ServerConnectionFactory http2() {
+    private Http2Connections http2() {
         HttpConfiguration configuration = http();
-        // Use a lower header size limit than for HTTP/1.1. Large HTTP/1.1 headers are charged to
-        // their connection while they arrive, which the HTTP/2 parser does not allow.
+        // Use a lower header size limit than for HTTP/1.1, because a few compressed bytes can
+        // expand to this size on each stream.
         configuration.setRequestHeaderSize(
                 Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEADER_BYTES));
         configuration.addCustomizer(new HostHeaderCustomizer());
-        var http2 = new HTTP2ServerConnectionFactory(configuration);
-        http2.setMaxConcurrentStreams(MAX_STREAMS);
-        http2.setInitialStreamRecvWindow(ConnectionMemory.HTTP2_STREAM_WINDOW_BYTES);
-        // Jetty closes a connection that causes too many events per second, such as stream
-        // cancellations. The limit is high enough for a client to cancel all of its queries at
-        // once.
-        http2.setRateControlFactory(new WindowRateControl.Factory(4 * MAX_STREAMS));
-        http2.setStreamIdleTimeout(IDLE_TIMEOUT_MILLIS);
-        return http2;
+        return new Http2Connections(configuration, connections);
     }
 
     private ServerConnector open(
@@ -193,6 +180,9 @@ public final class HttpListeners implements AutoCloseable {
         http.setSendDateHeader(true);
         http.setRequestHeaderSize(config.http().maxHeaderBytes());
         http.setInputBufferSize(INPUT_BUFFER_BYTES);
+        // Keep the buffers on the heap, where the memory budgets apply.
+        http.setUseInputDirectByteBuffers(false);
+        http.setUseOutputDirectByteBuffers(false);
         http.setIdleTimeout(IDLE_TIMEOUT_MILLIS);
         // KV keys can contain any character, so leave path validation to the routing middleware.
         http.setUriCompliance(UriCompliance.UNSAFE);

@@ -9,8 +9,8 @@ import registry.rpc.RouteFlag;
 @FunctionalInterface
 public interface RouteHandler {
     /**
-     * Handles a request. May block on the disk, on a server or until data changes. The thread is
-     * interrupted if the client of a blocking query disconnects.
+     * Handles a request. May block on the disk, on a server or until data changes. The thread of a
+     * read is interrupted if the client disconnects.
      *
      * @throws registry.api.ApiException to send an error response
      */

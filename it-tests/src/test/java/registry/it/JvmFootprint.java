@@ -1,0 +1,63 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** The resources that an agent still uses after a full garbage collection. */
+record JvmFootprint(long heapKib, long directKib, long descriptors) {
+    /** The option that the agent needs in {@code REGISTRY_JAVA_OPTS}. */
+    static final String JVM_OPTION = "-XX:NativeMemoryTracking=summary";
+
+    private static final Pattern HEAP = Pattern.compile("used (\\d+)K");
+    private static final Pattern DIRECT = Pattern.compile("Other \\(reserved=(\\d+)KB");
+
+    /** The processes in which {@code jcmd} has opened the attach socket. */
+    private static final Set<Long> ATTACHED = ConcurrentHashMap.newKeySet();
+
+    static JvmFootprint of(AgentProcess agent) throws IOException {
+        jcmd(agent, "GC.run");
+        try (Stream<Path> open = Files.list(Path.of("/proc/" + agent.pid() + "/fd"))) {
+            return new JvmFootprint(
+                    find(HEAP, jcmd(agent, "GC.heap_info")),
+                    find(DIRECT, jcmd(agent, "VM.native_memory summary")),
+                    open.count());
+        }
+    }
+
+    private static long find(Pattern pattern, String output) {
+        Matcher matcher = pattern.matcher(output);
+        assertThat(matcher.find()).as(output).isTrue();
+        return Long.parseLong(matcher.group(1));
+    }
+
+    /** Runs a command through the JVM's attach socket, which saves starting a JVM for each. */
+    private static String jcmd(AgentProcess agent, String command) throws IOException {
+        Path socket = Path.of("/tmp/.java_pid" + agent.pid());
+        if (ATTACHED.add(agent.pid())) {
+            String jcmd = System.getProperty("java.home") + "/bin/jcmd";
+            Launcher.Result result =
+                    Launcher.run(
+                            List.of(jcmd, Long.toString(agent.pid()), "VM.uptime"), Map.of(), "");
+            assertThat(result.exit()).as(result.all()).isZero();
+        }
+        try (var channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
+            channel.write(ByteBuffer.wrap(("1\0jcmd\0" + command + "\0\0\0").getBytes(UTF_8)));
+            return new String(Channels.newInputStream(channel).readAllBytes(), UTF_8);
+        }
+    }
+}

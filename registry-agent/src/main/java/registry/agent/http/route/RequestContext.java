@@ -1,0 +1,23 @@
+package registry.agent.http.route;
+
+import registry.common.task.Cancellation;
+
+/** The state of the HTTP request that the current thread serves. */
+public final class RequestContext {
+    private static final ScopedValue<Cancellation> ABANDONED = ScopedValue.newInstance();
+
+    private RequestContext() {}
+
+    /** Runs a task for a request that is abandoned when {@code abandoned} is canceled. */
+    public static void run(Cancellation abandoned, Runnable task) {
+        ScopedValue.where(ABANDONED, abandoned).run(task);
+    }
+
+    /**
+     * Returns whether a response can no longer be delivered. An interrupt alone does not prove
+     * that, because a client that has only half-closed its connection still expects one.
+     */
+    public static boolean isAbandoned() {
+        return ABANDONED.isBound() && ABANDONED.get().isCanceled();
+    }
+}
