@@ -17,8 +17,6 @@ import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.Cluster;
@@ -30,7 +28,6 @@ import registry.it.NodeLogs;
  * a backup.
  */
 @ExtendWith(NodeLogs.class)
-@Execution(ExecutionMode.CONCURRENT)
 final class RecoveryGuideIT {
     static final String ALL_LOST = "Recover from the loss of all servers";
 
