@@ -189,6 +189,15 @@ public final class ConfigLoader {
         } catch (ConfigException e) {
             loader.reportError(e);
         }
+        // Consul 1.14 and later enable the mesh on servers by default.
+        boolean isServer = loader.merged.path("server").asBoolean();
+        if (loader.merged.at("/connect/enabled").asBoolean(isServer)) {
+            report.warnings()
+                    .add(
+                            "Clients that wait for a service mesh certificate stop working, even for "
+                                    + "services outside the mesh. Traefik with connectAware serves no "
+                                    + "route from the catalog; disable that option before you migrate");
+        }
         return report;
     }
 
