@@ -388,7 +388,7 @@ class MainTest {
                 "GET /v1/health/summary",
                 200,
                 """
-                {"State": "%s", "Message": "it is so", "Leader": true, "Problems": []}
+                {"State": "%s", "Message": "it is so", "Leader": true, "Complete": true, "Problems": []}
                 """
                         .formatted(state));
         check(line.run("status"), code, "it is so\n", "");
