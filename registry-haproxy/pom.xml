@@ -12,7 +12,6 @@
   <description>The controller that keeps HAProxy in sync with the service catalog</description>
 
   <properties>
-    <test.forks>2</test.forks>
     <!-- The tests with HAProxy spend much of their time waiting, so four JVMs help even on a host with fewer cores. -->
     <test.forks>4</test.forks>
   </properties>

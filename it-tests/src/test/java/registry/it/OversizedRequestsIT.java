@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.net.URLEncoder;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -25,7 +25,6 @@ import registry.common.client.RegistryClient;
  * services.
  */
 final class OversizedRequestsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String ROOT = "root";
 
     /**
@@ -68,7 +67,7 @@ final class OversizedRequestsIT {
                         .denyByDefault("agent", ROOT)
                         .environment("REGISTRY_HEAP", "96m")
                         .start();
-        await().until(() -> client.client().get("/v1/catalog/nodes", TIMEOUT).isOk());
+        await().until(() -> client.get("/v1/catalog/nodes").isOk());
     }
 
     @AfterAll
@@ -79,7 +78,7 @@ final class OversizedRequestsIT {
 
     @AfterEach
     void legitimateWriteStillSucceeds() throws Exception {
-        assertThat(client.client().put("/v1/kv/key", new byte[1], TIMEOUT).text())
+        assertThat(client.client().put("/v1/kv/key", new byte[1], WAIT_TIMEOUT).text())
                 .isEqualTo("true");
         assertThat(server.log() + client.log()).doesNotContain("OutOfMemoryError");
     }
@@ -94,7 +93,7 @@ final class OversizedRequestsIT {
             for (int i = 0; i < 60; i++) {
                 byte[] session =
                         ("{\"Node\":\"" + i + WIDE + "a".repeat(1_000_000) + "\"}").getBytes(UTF_8);
-                assertThat(attacker.put("/v1/session/create", session, TIMEOUT).status())
+                assertThat(attacker.put("/v1/session/create", session, WAIT_TIMEOUT).status())
                         .isEqualTo(403);
             }
         }
@@ -105,7 +104,7 @@ final class OversizedRequestsIT {
         String tag = URLEncoder.encode(WIDE, UTF_8) + "a".repeat(60_000);
         try (RegistryClient attacker = anonymous(server)) {
             for (int i = 0; i < 800; i++) {
-                assertThat(attacker.get("/v1/health/service/x?tag=" + i + tag, TIMEOUT).text())
+                assertThat(attacker.get("/v1/health/service/x?tag=" + i + tag, WAIT_TIMEOUT).text())
                         .isEqualTo("[]");
             }
         }
@@ -120,7 +119,12 @@ final class OversizedRequestsIT {
                         IntStream.range(20 * i, 20 * i + 20)
                                 .mapToObj(field -> "\"" + field + suffix + "\":1")
                                 .collect(Collectors.joining(",", "{", "}"));
-                assertThat(attacker.put("/v1/session/create", body.getBytes(UTF_8), TIMEOUT).text())
+                assertThat(
+                                attacker.put(
+                                                "/v1/session/create",
+                                                body.getBytes(UTF_8),
+                                                WAIT_TIMEOUT)
+                                        .text())
                         .contains("unknown field");
             }
         }
@@ -157,13 +161,13 @@ final class OversizedRequestsIT {
                             checks);
             assertThat(
                             server.client()
-                                    .put("/v1/catalog/register", Json.write(entry), TIMEOUT)
+                                    .put("/v1/catalog/register", Json.write(entry), WAIT_TIMEOUT)
                                     .text())
                     .isEqualTo("true");
         }
-        server.client().put("/v1/agent/token/dns", Json.write(Map.of("Token", ROOT)), TIMEOUT);
+        server.client().put("/v1/agent/token/dns", Json.write(Map.of("Token", ROOT)), WAIT_TIMEOUT);
 
-        assertThat(server.client().get("/v1/health/service/bloated", TIMEOUT).body().length)
+        assertThat(server.get("/v1/health/service/bloated").body().length)
                 .as("the size of the response, which the server may buffer")
                 .isLessThan(7 << 20);
         assertThatThrownBy(() -> Dns.addresses(serverDnsPort, "bloated.service.consul"))
@@ -176,7 +180,7 @@ final class OversizedRequestsIT {
     void rejectedServiceDoesNotBlockOtherServices() throws Exception {
         await().until(() -> client.log().contains("Invalid Tags"));
         await().untilAsserted(() ->
-                assertThat(client.client().get("/v1/catalog/services", TIMEOUT).text())
+                assertThat(client.get("/v1/catalog/services").text())
                         .contains("web")
                         .doesNotContain("oversized"));
     }
@@ -186,7 +190,7 @@ final class OversizedRequestsIT {
         byte[] service =
                 ("{\"Name\":\"api\",\"Address\":\"" + "a".repeat(5000) + "\"}").getBytes(UTF_8);
         RegistryClient.Response response =
-                client.client().put("/v1/agent/service/register", service, TIMEOUT);
+                client.client().put("/v1/agent/service/register", service, WAIT_TIMEOUT);
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.text())
                 .startsWith("Invalid Address")

@@ -1,12 +1,10 @@
 package registry.it;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -35,8 +33,6 @@ import registry.api.json.Json;
  * some tests replace the summary's response in the browser.
  */
 final class UiProblemsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
     /** The name of the agent's node. The tests also give it to a service and an HAProxy. */
     private static final String NAME = "n1";
 
@@ -48,7 +44,7 @@ final class UiProblemsIT {
     static void start(@TempDir Path profile) throws Exception {
         Browser.assumeInstalled();
         agent = AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
-        put("/v1/agent/service/register", "{\"Name\": \"n1\"}");
+        agent.putJson("/v1/agent/service/register", "{\"Name\": \"n1\"}");
         browser = new Browser(profile);
     }
 
@@ -80,8 +76,10 @@ final class UiProblemsIT {
     void displaysEveryKindOfProblem(boolean hasOptionalFields) throws Exception {
         List<Problem> problems =
                 Stream.of(Kind.values()).map(kind -> problem(kind, hasOptionalFields)).toList();
-        String session = put("/v1/session/create", "{}").path("ID").asText();
-        put("/v1/kv/registry-haproxy/n1/" + session + "?acquire=" + session, "{\"inSync\": true}");
+        String session = agent.putJson("/v1/session/create", "{}").path("ID").asText();
+        agent.putJson(
+                "/v1/kv/registry-haproxy/n1/" + session + "?acquire=" + session,
+                "{\"inSync\": true}");
         replaceSummary(summary(true, problems));
 
         assertCards("#/", problems);
@@ -92,7 +90,9 @@ final class UiProblemsIT {
         for (Problem problem : withSubject(problems, Subject.NODE)) {
             browser.awaitText("[aria-label=Nodes]", problem.title());
         }
-        put("/v1/txn", "[{\"KV\": {\"Verb\": \"delete-tree\", \"Key\": \"registry-haproxy/\"}}]");
+        agent.putJson(
+                "/v1/txn",
+                "[{\"KV\": {\"Verb\": \"delete-tree\", \"Key\": \"registry-haproxy/\"}}]");
     }
 
     @Test
@@ -152,7 +152,7 @@ final class UiProblemsIT {
 
     @Test
     void showsDisappearedServiceAsDownUntilDismissed() throws Exception {
-        put(
+        agent.putJson(
                 "/v1/catalog/register",
                 """
                 {"Node": "gone", "Address": "10.0.0.1", "Service": {"Service": "mailer"},
@@ -161,7 +161,7 @@ final class UiProblemsIT {
         browser.click("header a", "Services");
         browser.awaitText("tr:has(.passing)", "mailer");
 
-        put("/v1/catalog/deregister", "{\"Node\": \"gone\"}");
+        agent.putJson("/v1/catalog/deregister", "{\"Node\": \"gone\"}");
         browser.click("tr:has(.critical) a", "mailer");
         browser.awaitText("h1 .status", "Critical");
         browser.awaitText(".change", "Down");
@@ -250,11 +250,5 @@ final class UiProblemsIT {
         String color = browser.value(expression.formatted(selector)).asText();
         assertThat(color).as("color of %s", selector).startsWith("rgb");
         return color;
-    }
-
-    private static JsonNode put(String path, String body) throws Exception {
-        var response = agent.client().put(path, body.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
-        return response.body().length == 0 ? Json.mapper().nullNode() : Json.tree(response.body());
     }
 }

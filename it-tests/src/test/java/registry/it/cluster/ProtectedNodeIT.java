@@ -45,7 +45,8 @@ final class ProtectedNodeIT {
                                     .content()
                                     .contains(server.address() + ":"));
             eventually()
-                    .until(() -> get(server, "/v1/catalog/service/web").contains(owner.address()));
+                    .until(() ->
+                            server.get("/v1/catalog/service/web").text().contains(owner.address()));
             owner.kill();
             Node impostor =
                     cluster.prepareGuest(
@@ -59,7 +60,10 @@ final class ProtectedNodeIT {
             impostor.spawn();
             awaitLog(impostor, "registry force-leave c1");
             eventually()
-                    .until(() -> get(impostor, "/v1/agent/ready").contains("another installation"));
+                    .until(() ->
+                            impostor.get("/v1/agent/ready")
+                                    .text()
+                                    .contains("another installation"));
             awaitHealth(server, owner, "critical");
 
             owner.spawn();
@@ -67,11 +71,12 @@ final class ProtectedNodeIT {
             impostor.kill();
 
             awaitHealth(server, owner, "passing");
-            assertThat(get(server, "/v1/catalog/node/c1")).contains(owner.address());
-            assertThat(get(server, "/v1/catalog/service/web")).contains(owner.address());
+            assertThat(server.get("/v1/catalog/node/c1").text()).contains(owner.address());
+            assertThat(server.get("/v1/catalog/service/web").text()).contains(owner.address());
 
             owner.cli("leave", "-token=" + TOKEN);
-            eventually().until(() -> get(server, "/v1/catalog/node/c1").strip().equals("null"));
+            eventually()
+                    .until(() -> server.get("/v1/catalog/node/c1").text().strip().equals("null"));
         }
     }
 
@@ -94,7 +99,7 @@ final class ProtectedNodeIT {
 
             reinstall(client);
 
-            eventually().until(() -> get(client, "/v1/session/node/c1").strip().equals("[]"));
+            eventually().until(() -> client.get("/v1/session/node/c1").text().strip().equals("[]"));
             awaitHealth(client, client, "passing");
         }
     }
@@ -126,7 +131,11 @@ final class ProtectedNodeIT {
             survivor.cli("leave", "-token=" + TOKEN);
             eventually()
                     .until(() ->
-                            get(others.getFirst(), "/v1/catalog/node/s1").strip().equals("null"));
+                            others.getFirst()
+                                    .get("/v1/catalog/node/s1")
+                                    .text()
+                                    .strip()
+                                    .equals("null"));
         }
     }
 
@@ -158,14 +167,16 @@ final class ProtectedNodeIT {
     private static void awaitHealthyCluster(Node observer) {
         eventually()
                 .until(() ->
-                        get(observer, "/v1/operator/autopilot/health")
+                        observer.get("/v1/operator/autopilot/health")
+                                .text()
                                 .contains("\"FailureTolerance\":1"));
         awaitStatus(observer, "\"Problems\":[]");
     }
 
     private static void awaitStatus(Node node, String text) {
         eventually()
-                .untilAsserted(() -> assertThat(get(node, "/v1/health/summary")).contains(text));
+                .untilAsserted(
+                        () -> assertThat(node.get("/v1/health/summary").text()).contains(text));
     }
 
     private static void awaitLog(Node node, String text) {
@@ -175,12 +186,8 @@ final class ProtectedNodeIT {
     private static void awaitHealth(Node observer, Node node, String status) {
         eventually()
                 .untilAsserted(() ->
-                        assertThat(get(observer, "/v1/health/node/" + node.name()))
+                        assertThat(observer.get("/v1/health/node/" + node.name()).text())
                                 .contains(status));
-    }
-
-    private static String get(Node node, String path) throws IOException, InterruptedException {
-        return node.client().get(path, REQUEST_TIMEOUT).text();
     }
 
     private static ConditionFactory eventually() {
