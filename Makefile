@@ -50,7 +50,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-unit verify-integration verify-site test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test verify verify-rest verify-unit verify-integration verify-site test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -82,22 +82,24 @@ test: ## run the unit tests, simulations, conformance tests and one cluster test
 	@$(STEP) core $(MVN) -pl it-tests -am verify -DskipUnitTests -Denforcer.skip -Dgroups=core $(QUICK_AGENTS)
 	@$(STEP) --total
 
-# The GitHub workflow runs each of these targets as a separate job. `make -k verify` continues after a failed target.
-verify: ## run everything that gates a change; installs its programs, and some tests need root
-	@rm -rf target/test-reports
+verify: test ## run everything that gates a change; installs its programs, and some tests need root
+	@$(MAKE) -s verify-rest
+
+# The GitHub workflow runs `test` and each of these targets as a separate job. With -k, make continues after a failed one.
+verify-rest:
 	@$(MAKE) -s -j1 lint verify-unit verify-integration verify-site
 	@$(STEP) --total
 
 # The phase is `package`, as in the other targets. With `test`, the class paths would change and Maven would recompile.
 verify-unit: test-programs
-	@echo "compiling and running all unit tests (the first build also downloads 200 MB)"
-	@$(STEP) unit $(MVN) package
+	@echo "running the unit tests that are slow or need other programs"
+	@$(STEP) unit-verify $(MVN) package -Dgroups=verify
 	@$(MAKE) -s build PACKAGED=yes AOT=no
 
 verify-integration: test-programs build
 	@sh dev/install/earlier.sh target/earlier
 	@echo "running the integration tests (about 20 minutes on two cores)"
-	@$(STEP) integration $(INTEGRATION)
+	@$(STEP) integration $(INTEGRATION) -Dregistry.excludedGroups=$(LONG),core
 
 verify-site: test-programs build
 	@echo "running the busy site (about three minutes)"

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [lint, verify-unit, verify-integration, verify-site]
+        target: [test, lint, verify-unit, verify-integration, verify-site]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The tests create network namespaces and mount file systems, which requires privileges. The UI tests use Debian's Chromium.
@@ -71,7 +71,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: docker compose up --wait
+      - run: docker compose up --build --wait
       - run: curl --fail --silent --show-error http://localhost:8080/ | grep 'Hello from web'
       - run: curl --fail --silent --show-error --output /dev/null http://localhost:8500/ui/
       - if: failure()

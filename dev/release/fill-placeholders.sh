@@ -14,7 +14,7 @@ start="Start a development server, and open its web UI at <http://localhost:8500
 docker run --rm --publish 127.0.0.1:8500:8500 $images/registry-agent:$version
 \`\`\`
 
-For a Linux host, download a package or tarball from the $releases. To build from source, use the following commands."
+For a Linux host, download a package or tarball from the $releases. To build from source, use the commands below."
 sed -i "s|^No release has been published yet\.|${start//$'\n'/\\n}|" README.md
 
 find README.md docs -name '*.md' -exec sed -i -E -z \
