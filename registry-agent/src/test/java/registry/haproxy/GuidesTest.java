@@ -1,6 +1,7 @@
 package registry.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_MILLIS;
 
@@ -332,6 +333,26 @@ final class GuidesTest extends ControllerFixture {
                     .containsExactly(HealthSummary.Kind.HAPROXY_CERTIFICATE);
             assertThat(result.notifications()).singleElement().asString().contains("certificate");
         }
+    }
+
+    /** Shows that the scanner of {@link Monitoring} can raise an alarm. */
+    @Test
+    void certbotAsAServiceWouldBeReported() throws Exception {
+        registry.put("certbot", "certbot", "127.0.0.1", RealHaproxy.freePort());
+        String yaml =
+                """
+                frontends:
+                  http: {bind: ":80"}
+                services:
+                  certbot:
+                    route: {frontend: http, paths: [/.well-known/acme-challenge]}
+                    check: {type: none}
+                    backend: [retries 0]
+                """;
+        follow(new Recipe("certbot as a service", yaml, ""));
+        assertThatThrownBy(this::assertQuiet)
+                .isInstanceOf(AssertionError.class)
+                .hasMessageContaining("REQUESTS_FAILING");
     }
 
     @Test

@@ -33,11 +33,11 @@ import registry.server.kv.KvOp;
 import registry.server.session.SessionOp;
 
 /**
- * What an operator would see of a running controller. Its report and the instances of the stub
- * registry pass through the real health summary and notifications, in virtual time.
+ * An operator's view of a running controller. Its report and the instances of the stub registry
+ * pass through the real health summary and notifications, in virtual time.
  */
 final class Monitoring {
-    /** How long a state is observed, which is longer than the delay of any notification. */
+    /** The duration of an observation, which is longer than the delay of any notification. */
     private static final Duration OBSERVATION_PERIOD = Duration.ofMinutes(8);
 
     private static final String NODE = "n1";

@@ -103,7 +103,7 @@ public record ControllerConfig(
         return dataDir.resolve("routes-" + key + ".map");
     }
 
-    /** How the controller queries the agents. */
+    /** The settings for queries to the agents. */
     public record Agents(
             @JsonProperty("agents") List<URI> addresses,
             @JsonProperty("agents_tls") @Nullable AgentsTls tls,
@@ -235,7 +235,7 @@ public record ControllerConfig(
         }
     }
 
-    /** Which instances of the catalog belong to a backend. */
+    /** The criteria that select the instances of a backend. */
     public record Selector(
             String service,
             List<String> tags,
@@ -251,7 +251,7 @@ public record ControllerConfig(
         WARNING
     }
 
-    /** How the address and port of a server are derived from a registration. */
+    /** The rules that derive a server's address and port from a registration. */
     public record Addressing(
             @Nullable Integer port,
             @Nullable String portFromMeta,
@@ -259,13 +259,13 @@ public record ControllerConfig(
             Duration resolveInterval) {}
 
     /**
-     * How long instances stay in use after they are no longer selected.
+     * The periods for which instances stay in use after they are no longer selected.
      *
      * @param onEmpty how long the last known instances are kept when no instance is healthy
      */
     public record Retention(Duration onEmpty, Duration drain) {}
 
-    /** How the traffic is divided between the instances. */
+    /** The division of the traffic between the instances. */
     public record Balancing(
             @JsonProperty("balance") String algorithm,
             WeightSource weights,
@@ -278,7 +278,7 @@ public record ControllerConfig(
     }
 
     /**
-     * Where the traffic goes while a service has no usable instance.
+     * The destination of the traffic while a service has no usable instance.
      *
      * @param standby the key of the backup service, or null if there is none. If {@code backup}
      *     names a datacenter, this is the key of the service that {@link ConfigReader} generates
@@ -355,8 +355,9 @@ public record ControllerConfig(
     public record HttpCheck(String method, String path, @Nullable String host, String expect) {}
 
     /**
-     * When a check runs, and how many results change a server's state. For a null component, {@code
-     * CheckPolicy} chooses a value based on the HAProxy directives that apply to the backend.
+     * The intervals of a check and the thresholds that change a server's state. For a null
+     * component, {@code CheckPolicy} chooses a value based on the HAProxy directives that apply to
+     * the backend.
      */
     public record CheckTiming(
             @Nullable Duration interval,

@@ -66,7 +66,7 @@ final class PublishRulesModelTest {
     private Random random;
     private List<Rule> rules;
 
-    /** The one entry in {@code services}, whose instances are those with its tag. */
+    /** The one entry in {@code services}, which selects instances by its tag. */
     private Rule entry;
 
     private String entryService;
