@@ -71,6 +71,11 @@ public enum RouteFlag {
     WAITS,
     /** The route takes check results. Small ones never wait behind other writes. */
     CHECK_UPDATE,
+    /**
+     * The write shuts the agent down. The shutdown waits for the handler's thread, so that thread
+     * must also send the response.
+     */
+    STOPS_AGENT,
 
     /** The route may be called very frequently, so it bypasses Javalin to reduce overhead. */
     FREQUENT

@@ -22,6 +22,7 @@ import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.members.AgentNodeEndpoint;
@@ -47,7 +48,8 @@ record AgentRoutes(
                 request -> {
                     control.leave();
                     return ApiResponse.empty(200);
-                });
+                },
+                RouteFlag.STOPS_AGENT);
         writeRoutes.add(
                 "PUT",
                 "/v1/agent/reload",
