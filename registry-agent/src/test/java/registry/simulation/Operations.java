@@ -177,24 +177,14 @@ final class Operations {
             app.isRunning = true;
             then(10, () -> site.remove(app));
         }
-        int start = offset;
+        // The message is sent during an attempt, so it may be due up to one gap later.
+        then(0, () -> site.crashLoops.put(service, site.now() + 2 * gap + 20));
         while (offset < seconds) {
             List<App> attempt = new ArrayList<>();
             then(between(gap, gap + 3), () -> attempt.add(register(service, host, reusesId)));
             then(between(5, 7), () -> site.remove(attempt.getFirst()));
         }
-        for (int second = start; second < offset; second++) {
-            // The message is sent during an attempt, so it may be due up to one gap later.
-            boolean isRequired = second > start + 2 * gap + 20;
-            site.clock.after(
-                    Duration.ofSeconds(second),
-                    () -> {
-                        site.oracle.possibleRisk(service, service);
-                        if (isRequired) {
-                            site.oracle.risk(service, service);
-                        }
-                    });
-        }
+        then(0, () -> site.crashLoops.remove(service));
         offset += 2 * gap;
     }
 

@@ -22,6 +22,10 @@ final class Site {
     final List<Host> servers = addHosts("server", 3);
     final List<Host> workers = addHosts("worker", 3);
     final List<Balancer> balancers;
+    
+    /** The services in a crash loop, each with the second from which the risk delay counts. */
+    final Map<String, Integer> crashLoops = new HashMap<>();
+
     int electionEndsAt;
     boolean isWatchRestarting;
 
@@ -113,6 +117,12 @@ final class Site {
     }
 
     private void observeServices() {
+        crashLoops.forEach((service, start) -> {
+            oracle.possibleRisk(service, service);
+            if (now() > start) {
+                oracle.risk(service, service);
+            }
+        });
         Map<String, Boolean> isUsable = new HashMap<>();
         for (Host host : workers) {
             for (App app : host.apps) {

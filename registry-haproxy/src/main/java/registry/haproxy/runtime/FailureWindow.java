@@ -259,7 +259,7 @@ public final class FailureWindow {
         return impact != Impact.NONE && haveFailuresPaused ? lastFailureAt : null;
     }
 
-    /** Attributes later requests to those of the backend's servers that are up. */
+    /** Attributes later requests to the servers that are up. */
     public void setServers(List<Server> all) {
         Set<String> up =
                 all.stream()

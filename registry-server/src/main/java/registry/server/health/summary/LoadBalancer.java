@@ -121,7 +121,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     }
 
     /**
-     * Returns the problems in a current report, other than those of {@link #certificateProblem}.
+     * Returns the problems in a current report, except for the {@link #certificateProblem}.
      * Each has its own ID and symptoms, so that one failure cannot hide another.
      *
      * @param isExplained whether another problem already covers the differences of a local backend

@@ -46,7 +46,7 @@ import registry.server.state.State;
  */
 final class ServiceEvaluator {
     /**
-     * How long past failed requests, or a service or HAProxy that has disappeared, are a problem.
+     * The time for which past failed requests, or a service or HAProxy that has disappeared, are a problem.
      */
     static final Duration DISAPPEARANCE_TTL = Duration.ofDays(1);
 
