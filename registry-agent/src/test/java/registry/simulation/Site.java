@@ -22,7 +22,7 @@ final class Site {
     final List<Host> servers = addHosts("server", 3);
     final List<Host> workers = addHosts("worker", 3);
     final List<Balancer> balancers;
-    
+
     /** The services in a crash loop, each with the second from which the risk delay counts. */
     final Map<String, Integer> crashLoops = new HashMap<>();
 

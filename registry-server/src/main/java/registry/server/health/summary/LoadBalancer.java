@@ -121,8 +121,8 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     }
 
     /**
-     * Returns the problems in a current report, except for the {@link #certificateProblem}.
-     * Each has its own ID and symptoms, so that one failure cannot hide another.
+     * Returns the problems in a current report, except for the {@link #certificateProblem}. Each
+     * has its own ID and symptoms, so that one failure cannot hide another.
      *
      * @param isExplained whether another problem already covers the differences of a local backend
      */

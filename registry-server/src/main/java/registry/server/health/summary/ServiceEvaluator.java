@@ -46,7 +46,8 @@ import registry.server.state.State;
  */
 final class ServiceEvaluator {
     /**
-     * The time for which past failed requests, or a service or HAProxy that has disappeared, are a problem.
+     * The time for which past failed requests, or a service or HAProxy that has disappeared, are a
+     * problem.
      */
     static final Duration DISAPPEARANCE_TTL = Duration.ofDays(1);
 
@@ -157,10 +158,14 @@ final class ServiceEvaluator {
 
     /**
      * Returns a risk that stays equal across instance IDs until the service is usable again. It
-     * waits for the history to record the failure, because only then is a recovery recorded.
+     * waits for the history to record a failure, because only then is a recovery recorded.
      */
     private Optional<Symptom> failedAttempt(String service) {
-        if (recordedSince(service, DOWN) == null) {
+        HealthChange recorded = history.state(service);
+        boolean isFailureRecorded =
+                recorded != null
+                        && (recorded.to().isEmpty() || recorded.to().equals(DOWN.jsonValue()));
+        if (!isFailureRecorded) {
             return Optional.empty();
         }
         return Optional.of(
