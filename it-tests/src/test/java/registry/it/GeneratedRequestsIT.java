@@ -54,24 +54,26 @@ import registry.it.HostileRequests.Route;
 final class GeneratedRequestsIT {
     private static final long SEED = Long.getLong("registry.seed", 1);
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final int MAX_CONNECTIONS = 16;
+    private static final int SAMPLE_CONNECTIONS = 7;
+    private static final int SOAK_CONNECTIONS = 32;
 
-    /** The volume of one case, which limits the connections if the request is large. */
-    private static final int MAX_SENT_BYTES = 13 << 20;
+    /** The average volume per connection. A larger request is sent on fewer connections. */
+    private static final int MAX_BYTES_PER_CONNECTION = 1 << 20;
 
     private static final int HEAP_MIB = 128;
 
     /** The budgets for connections, blocking queries and writes are a third of the heap. */
     private static final JvmFootprint MAX_HELD =
-            new JvmFootprint((HEAP_MIB << 10) / 3, 8 << 10, MAX_CONNECTIONS + 8);
+            new JvmFootprint((HEAP_MIB << 10) / 3, 3 << 10, 2 * SOAK_CONNECTIONS);
 
-    private static final JvmFootprint MAX_LEFT = new JvmFootprint(6 << 10, 4 << 10, 8);
+    private static final JvmFootprint MAX_LEFT = new JvmFootprint(6 << 10, 3 << 10, 5);
 
     private static final List<Framing> FRAMINGS =
             Stream.<Framing>concat(Stream.of(Http1.values()), Stream.of(Http2.values())).toList();
 
     @TempDir static Path directory;
     private static SSLSocketFactory tls;
+    private static long sessionsIndex;
     private static final List<Target> targets = new ArrayList<>();
 
     private record Target(AgentProcess agent, int httpsPort, Path socket) {}
@@ -153,13 +155,20 @@ final class GeneratedRequestsIT {
         var value = new byte[500_000];
         new Random(SEED).nextBytes(value);
         put(targets.getFirst(), HostileRequests.LARGE_VALUE, value);
+        sessionsIndex =
+                targets.getFirst()
+                        .agent()
+                        .client()
+                        .get("/v1/session/list", TIMEOUT)
+                        .index()
+                        .orElseThrow();
         // Load the classes of all routes, so that they do not look like a leak.
         for (Target target : targets) {
             for (Route route : Route.values()) {
                 Case warmUp =
                         new Case(true, Transport.TLS, Http1.PLAIN, route, Behavior.HALF_CLOSES);
                 try (var clients = new Clients(target, warmUp, 1)) {
-                    clients.awaitSent();
+                    clients.awaitClosed();
                 }
             }
         }
@@ -205,7 +214,7 @@ final class GeneratedRequestsIT {
     @ParameterizedTest(name = "{0}")
     @MethodSource("sample")
     void releasesResourcesOfSampledRequests(Case sampled) throws Exception {
-        verify(sampled);
+        verify(sampled, SAMPLE_CONNECTIONS);
     }
 
     @Test
@@ -214,37 +223,39 @@ final class GeneratedRequestsIT {
         var random = new Random(SEED);
         IntPredicate continues = Soak.rounds();
         for (int round = 0; continues.test(round); round++) {
-            verify(Case.of(random, pickFraming(random), pick(random, Route.values())));
+            verify(
+                    Case.of(random, pickFraming(random), pick(random, Route.values())),
+                    SOAK_CONNECTIONS);
         }
     }
 
-    private static void verify(Case tested) throws Exception {
+    private static void verify(Case tested, int connections) throws Exception {
         Target target = tested.toServer() ? targets.getFirst() : targets.getLast();
-        JvmFootprint before = JvmFootprint.of(target.agent());
-        try (var clients = new Clients(target, tested, MAX_CONNECTIONS)) {
+        AgentProcess agent = target.agent();
+        JvmFootprint before = JvmFootprint.of(agent);
+        try (var clients = new Clients(target, tested, connections)) {
             clients.awaitSent();
-            JvmFootprint held = awaitWithin(target, tested, before, MAX_HELD);
-            System.out.println(tested + ": " + before + " -> " + held);
+            assertAlive(agent);
+            JvmFootprint held = JvmFootprint.of(agent);
+            String description = tested + ": " + before + " -> " + held;
+            System.out.println(description);
+            assertThat(isWithin(held, before, MAX_HELD)).as(description).isTrue();
         }
-        awaitWithin(target, tested, before, MAX_LEFT);
+        await(tested + " from " + before)
+                .failFast(() -> assertAlive(agent))
+                .until(() -> JvmFootprint.of(agent), now -> isWithin(now, before, MAX_LEFT));
         put(target, "/v1/kv/after", new byte[1]);
-        assertThat(target.agent().log()).doesNotContain("[ERROR]");
+        assertThat(agent.log()).doesNotContain("[ERROR]");
     }
 
-    private static JvmFootprint awaitWithin(
-            Target target, Case tested, JvmFootprint before, JvmFootprint growth) {
-        AgentProcess agent = target.agent();
-        return await(tested + " from " + before)
-                .failFast(() -> assertThat(agent.isAlive()).as(agent::logTail).isTrue())
-                .ignoreExceptionsInstanceOf(IOException.class)
-                .until(
-                        () -> JvmFootprint.of(agent),
-                        now ->
-                                now.heapKib() <= before.heapKib() + growth.heapKib()
-                                        && now.directKib()
-                                                <= before.directKib() + growth.directKib()
-                                        && now.descriptors()
-                                                <= before.descriptors() + growth.descriptors());
+    private static void assertAlive(AgentProcess agent) {
+        assertThat(agent.isAlive()).as(agent::logTail).isTrue();
+    }
+
+    private static boolean isWithin(JvmFootprint now, JvmFootprint before, JvmFootprint growth) {
+        return now.heapKib() <= before.heapKib() + growth.heapKib()
+                && now.directKib() <= before.directKib() + growth.directKib()
+                && now.descriptors() <= before.descriptors() + growth.descriptors();
     }
 
     private static void put(Target target, String path, byte[] value) throws Exception {
@@ -258,7 +269,7 @@ final class GeneratedRequestsIT {
 
         private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
         private final List<SocketChannel> channels = new ArrayList<>();
-        private final List<Future<?>> senders = new ArrayList<>();
+        private final List<Future<?>> readers = new ArrayList<>();
         private final AtomicLong sentBytes = new AtomicLong();
         private final Case tested;
         private final AgentProcess agent;
@@ -266,8 +277,14 @@ final class GeneratedRequestsIT {
         Clients(Target target, Case tested, int maxCount) throws IOException {
             this.tested = tested;
             agent = target.agent();
-            byte[] request = tested.framing().request(tested.route()).getBytes(ISO_8859_1);
-            for (int n = 0; n < Math.min(maxCount, MAX_SENT_BYTES / request.length); n++) {
+            byte[] request =
+                    HostileRequests.encode(tested.framing(), tested.route(), sessionsIndex);
+            int count =
+                    Math.clamp(
+                            (long) maxCount * MAX_BYTES_PER_CONNECTION / request.length,
+                            1,
+                            maxCount);
+            for (int n = 0; n < count; n++) {
                 SocketChannel channel = connect(target);
                 channels.add(channel);
                 if (tested.transport() == Transport.TLS) {
@@ -315,13 +332,13 @@ final class GeneratedRequestsIT {
         private void start(
                 SocketChannel channel, InputStream in, OutputStream out, byte[] request) {
             if (tested.behavior() != Behavior.NEVER_READS && tested.behavior() != Behavior.STALLS) {
-                var _ = threads.submit(() -> in.transferTo(OutputStream.nullOutputStream()));
+                readers.add(threads.submit(() -> in.transferTo(OutputStream.nullOutputStream())));
             }
-            senders.add(
+            var _ =
                     threads.submit(() -> {
                         send(channel, out, request);
                         return true;
-                    }));
+                    });
         }
 
         /** Acts out the behavior. Fails if the agent closes the connection, which it may do. */
@@ -356,15 +373,19 @@ final class GeneratedRequestsIT {
             }
         }
 
-        /** Waits until everything has been sent, or the idle agent has stopped reading. */
+        /** Waits until nothing more is sent and the agent is idle. */
         void awaitSent() {
             var previous = new AtomicReference<List<Object>>();
             await().pollInterval(Duration.ofMillis(200))
                     .until(() -> {
                         List<Object> progress = List.of(sentBytes.get(), agent.stats().cpu());
-                        return senders.stream().allMatch(Future::isDone)
-                                || progress.equals(previous.getAndSet(progress));
+                        return progress.equals(previous.getAndSet(progress));
                     });
+        }
+
+        /** Waits until the agent has closed the connections of the clients that read. */
+        void awaitClosed() {
+            await().until(() -> readers.stream().allMatch(Future::isDone));
         }
 
         @Override

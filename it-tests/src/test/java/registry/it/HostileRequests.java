@@ -14,7 +14,10 @@ final class HostileRequests {
     static final String TOKEN = "root";
     static final String LARGE_VALUE = "/v1/kv/large";
 
-    private static final String WAIT = "index=99999999&wait=10m";
+    /** A placeholder for the index of the session list. A query with a future index ends early. */
+    private static final String INDEX = "99999999";
+
+    private static final String WAIT = "index=" + INDEX + "&wait=10m";
     private static final int STREAMS = 64;
 
     // Frame types and flags (RFC 9113, section 6).
@@ -31,6 +34,11 @@ final class HostileRequests {
     private static final int PADDED = 8;
 
     private HostileRequests() {}
+
+    /** Returns a request whose blocking queries wait for a change after {@code index}. */
+    static byte[] encode(Framing framing, Route route, long index) {
+        return framing.request(route).replace(INDEX, "%08d".formatted(index)).getBytes(ISO_8859_1);
+    }
 
     enum Route {
         BLOCKING("GET", "/v1/session/list?" + WAIT, "localhost", ""),
