@@ -215,7 +215,7 @@ public record HaproxyReport(
         }
     }
 
-    /** What failed requests mean for clients, from least to most severe. */
+    /** The effect of failed requests on clients, from least to most severe. */
     public enum Impact {
         NONE,
         RISK,

@@ -15,6 +15,8 @@ import registry.api.HealthChange;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.State;
 import registry.api.KvPair;
+import registry.api.Node;
+import registry.api.NodeInfo;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -178,12 +180,11 @@ public final class HealthCommands {
     private static Optional<String> similarName(
             String name, boolean isNode, HealthSummary summary, AgentConnection agent) {
         var names = new ArrayList<String>();
-        getOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery())
-                .forEach(node -> names.add(node.path("Node").asText()));
+        listOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery(), Node[].class)
+                .forEach(node -> names.add(node.node()));
         if (!isNode) {
-            getOrEmpty(agent, "/v1/catalog/services", new UrlQuery())
-                    .fieldNames()
-                    .forEachRemaining(names::add);
+            find(agent, "/v1/catalog/services", new UrlQuery(), JsonNode.class)
+                    .ifPresent(services -> services.fieldNames().forEachRemaining(names::add));
             summary.serviceStates().forEach(entry -> names.add(entry.name()));
         }
         return SpellingSuggestions.of(name, names);
@@ -191,8 +192,8 @@ public final class HealthCommands {
 
     private static NodeDiagnosis diagnoseNode(
             String name, HealthSummary summary, HealthFormatter formatter, AgentConnection agent) {
-        JsonNode node =
-                getOrEmpty(agent, UrlQuery.path("/v1/internal/ui/node/", name), new UrlQuery());
+        String path = UrlQuery.path("/v1/internal/ui/node/", name);
+        NodeInfo node = find(agent, path, new UrlQuery(), NodeInfo.class).orElse(null);
         var query = new UrlQuery().add("limit", MAX_NODE_CHANGES).add("node", name);
         return new NodeDiagnosis(name, summary, node, history(agent, query), formatter);
     }
@@ -241,15 +242,16 @@ public final class HealthCommands {
 
     private static <T> List<T> listOrEmpty(
             AgentConnection agent, String path, UrlQuery query, Class<T[]> type) {
-        return List.of(parse(WHY_ERROR, Json.write(getOrEmpty(agent, path, query)), type));
+        return find(agent, path, query, type).map(List::of).orElse(List.of());
     }
 
-    /** Performs a stale read of optional data. Returns an empty array unless the status is 200. */
-    private static JsonNode getOrEmpty(AgentConnection agent, String path, UrlQuery query) {
+    /** Performs a stale read of optional data. Returns empty unless the status is 200. */
+    private static <T> Optional<T> find(
+            AgentConnection agent, String path, UrlQuery query, Class<T> type) {
         Response response = agent.send(WHY_ERROR, "GET", path, query.add("stale", ""), new byte[0]);
         return response.status() == 200
-                ? Json.tree(response.body())
-                : Json.mapper().createArrayNode();
+                ? Optional.ofNullable(parse(WHY_ERROR, response.body(), type))
+                : Optional.empty();
     }
 
     /** Dismisses a problem that the summary marks as dismissible. */

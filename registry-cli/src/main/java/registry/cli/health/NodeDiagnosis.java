@@ -1,15 +1,16 @@
 package registry.cli.health;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
+import registry.api.NodeInfo;
 import registry.api.json.Json;
 
 /**
@@ -17,19 +18,19 @@ import registry.api.json.Json;
  *
  * @param name the name of the node
  * @param summary the response of {@code /v1/health/summary}
- * @param node the node with its services and checks, or an empty value if it is not in the catalog
+ * @param node the node with its services and checks, or null if it is not in the catalog
  * @param changes the latest health history entries of the node, newest first
  */
 record NodeDiagnosis(
         String name,
         HealthSummary summary,
-        JsonNode node,
+        @Nullable NodeInfo node,
         List<HealthChange> changes,
         HealthFormatter formatter)
         implements Diagnosis {
     /** Returns whether the node is in the catalog or, after it has left, in a problem. */
     boolean exists() {
-        return !node.isEmpty() || !problems().isEmpty();
+        return node != null || !problems().isEmpty();
     }
 
     /** Returns the state of the most severe problem that involves the node. */
@@ -60,7 +61,7 @@ record NodeDiagnosis(
     }
 
     private Line withoutProblems() {
-        if (!exists()) {
+        if (node == null) {
             return new Line(state(), "Node " + name + " was not found", "");
         }
         if (!summary.complete()) {
@@ -74,8 +75,8 @@ record NodeDiagnosis(
                 "Node " + name + " is healthy",
                 ": %s, %s"
                         .formatted(
-                                HealthFormatter.count(node.path("Services").size(), "instance"),
-                                HealthFormatter.count(node.path("Checks").size(), "check")));
+                                HealthFormatter.count(node.services().size(), "instance"),
+                                HealthFormatter.count(node.checks().size(), "check")));
     }
 
     @Override
@@ -102,24 +103,18 @@ record NodeDiagnosis(
     }
 
     private boolean isFailedServer() {
-        return node.path("Services")
-                        .valueStream()
-                        .anyMatch(service -> service.path("Service").asText().equals("consul"))
-                && node.path("Checks")
-                        .valueStream()
-                        .filter(check ->
-                                check.path("CheckID").asText().equals(HealthCheck.SERF_HEALTH))
-                        .anyMatch(check ->
-                                check.path("Status").asText().equals(HealthCheck.CRITICAL));
+        return node != null
+                && node.services().stream().anyMatch(each -> each.service().equals("consul"))
+                && node.checks().stream()
+                        .filter(check -> check.checkId().equals(HealthCheck.SERF_HEALTH))
+                        .anyMatch(check -> check.status().equals(HealthCheck.CRITICAL));
     }
 
     private boolean hasFailingCheckOf(String service) {
-        return !service.isEmpty()
-                && node.path("Checks")
-                        .valueStream()
-                        .filter(check ->
-                                check.path("ServiceName").asText().equalsIgnoreCase(service))
-                        .anyMatch(check ->
-                                !check.path("Status").asText().equals(HealthCheck.PASSING));
+        return node != null
+                && !service.isEmpty()
+                && node.checks().stream()
+                        .filter(check -> check.serviceName().equalsIgnoreCase(service))
+                        .anyMatch(check -> !check.status().equals(HealthCheck.PASSING));
     }
 }
