@@ -20,7 +20,7 @@ Sources of registry-agent, registry-haproxy and registry-as-consul.
 %package -n registry-agent
 Summary: Consul-compatible service registry
 AutoReqProv: no
-Requires: glibc >= 2.17, libstdc++, libgcc
+Requires: glibc >= %{glibc}, libstdc++, libgcc
 Requires(pre): shadow-utils
 Suggests: registry-haproxy
 %description -n registry-agent

@@ -20,6 +20,9 @@ if [ "${AOT-}" != no ] && ! [ -e "$home/lib/agent.aot" ]; then
     exit 1
 fi
 
+# The Java runtime determines the oldest usable glibc. Temurin needs 2.17, and Debian 13's JDK needs 2.38.
+glibc=$(grep -rhoaE --include='*.so' --include=java 'GLIBC_2\.[0-9]+' "$home" | sort --version-sort | sed -n '$s/GLIBC_//p')
+
 # Prints the jar $1 and the jars on its manifest's class path.
 jars_of() {
     (cd "$out" && "$JAVA_HOME/bin/jar" --extract --file "$home/lib/$1" META-INF/MANIFEST.MF)
@@ -139,7 +142,7 @@ deb() {
     rm -r "$tree/DEBIAN"
 }
 
-deb registry-agent "Architecture: $(dpkg --print-architecture)" 'Depends: adduser, libc6 (>= 2.17), libgcc-s1, libstdc++6' 'Suggests: registry-haproxy' \
+deb registry-agent "Architecture: $(dpkg --print-architecture)" "Depends: adduser, libc6 (>= $glibc), libgcc-s1, libstdc++6" 'Suggests: registry-haproxy' \
     'Description: Consul-compatible service registry' \
     ' An agent on each host checks the health of local services. Servers' \
     ' replicate the service catalog, which clients query over HTTP and DNS. The' \
@@ -167,7 +170,7 @@ if command -v rpmbuild >/dev/null; then
         } >"$out/$package.files"
     done
     rpmbuild -bb --quiet --define "_topdir $PWD/$out/rpmbuild" --define "_rpmdir $PWD/$out" --define "trees $PWD/$out" \
-        --define "package_version $version" packages/registry.spec
+        --define "glibc $glibc" --define "package_version $version" packages/registry.spec
     mv "$out/$(uname -m)"/*.rpm "$out"/noarch/*.rpm "$out"
     rm -r "$out/rpmbuild" "${out:?}/$(uname -m)" "$out/noarch" "$out"/*.files
 else
