@@ -25,12 +25,7 @@ public final class HeapMonitor {
     public record OldGenUsage(long used, long collected) {}
 
     /** The result of a full collection, with its end on the monitor's clock and its duration. */
-    public record Measurement(long live, long endNanos, long pauseNanos) {
-        /** Returns whether at least {@code pauses} times the duration has passed since the end. */
-        public boolean isOlderThan(int pauses, long nowNanos) {
-            return nowNanos - endNanos >= pauses * pauseNanos;
-        }
-    }
+    public record Measurement(long live, long endNanos, long pauseNanos) {}
 
     /**
      * The time between the collections of a heap that stays full, as a multiple of the last pause.
@@ -137,11 +132,19 @@ public final class HeapMonitor {
         boolean uncertain =
                 live <= limit
                         ? tenured > limit && tenured - live > max / 16
-                        : last == null || last.isOlderThan(PAUSE_FACTOR, clock.nanos());
+                        : isOutdated(last, PAUSE_FACTOR);
         if (uncertain) {
             collect();
         }
         return live > limit;
+    }
+
+    /**
+     * Returns whether a measurement is missing, or older than {@code pauses} times its duration.
+     */
+    public boolean isOutdated(@Nullable Measurement measurement, int pauses) {
+        return measurement == null
+                || clock.nanos() - measurement.endNanos >= pauses * measurement.pauseNanos;
     }
 
     /** Runs a full garbage collection, and returns its result. */

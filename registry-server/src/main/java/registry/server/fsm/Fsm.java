@@ -86,7 +86,7 @@ public final class Fsm implements StateMachine {
             Consumer<String> halt,
             HeapMonitor heap) {
         this.heap = heap;
-        this.heapReporter = new HeapReporter(heap, clock);
+        this.heapReporter = new HeapReporter(heap);
         this.store = store;
         this.clock = clock;
         this.roleChanged = roleChanged;

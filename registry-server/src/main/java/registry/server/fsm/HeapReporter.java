@@ -11,7 +11,6 @@ import registry.api.json.Json;
 import registry.common.identity.ServerStatus;
 import registry.common.os.HeapMonitor;
 import registry.common.os.HeapMonitor.Measurement;
-import registry.common.task.Clock;
 import registry.server.feature.TableSpec;
 import registry.server.snapshot.RestoreChunk;
 import registry.server.snapshot.RestoreTable;
@@ -54,7 +53,6 @@ final class HeapReporter {
                     .collect(Collectors.toUnmodifiableSet());
 
     private final HeapMonitor heap;
-    private final Clock clock;
     private final ServerStatus.Heap unmeasured;
 
     private volatile long stateBytes;
@@ -72,9 +70,8 @@ final class HeapReporter {
     @GuardedBy("this")
     private long previousStateBytes;
 
-    HeapReporter(HeapMonitor heap, Clock clock) {
+    HeapReporter(HeapMonitor heap) {
         this.heap = heap;
-        this.clock = clock;
         this.unmeasured =
                 new ServerStatus.Heap(heap.max(), Math.min(BASELINE_BYTES, heap.max() / 4), 0);
         this.report = unmeasured;
@@ -114,7 +111,7 @@ final class HeapReporter {
         } else if (hasChanged || used > max / 2) {
             boolean isUrgent = hasChanged || used > max / 8 * 5;
             int factor = isUrgent ? HeapMonitor.PAUSE_FACTOR : RELAXED_PAUSE_FACTOR;
-            if (reported == null || reported.isOlderThan(factor, clock.nanos())) {
+            if (heap.isOutdated(reported, factor)) {
                 use(heap.collect(), state);
             }
         }

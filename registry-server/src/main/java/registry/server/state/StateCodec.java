@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.apache.commons.io.function.IOBiFunction;
 import org.pcollections.HashTreePMap;
 import org.pcollections.TreePMap;
 import registry.api.HealthCheck;
@@ -221,19 +220,20 @@ public final class StateCodec {
         return level;
     }
 
-    /**
-     * Reads the rest of a state, after its feature level.
-     *
-     * @param rowReader takes a table's name and row count, reads its rows, and returns their size
-     */
-    private static List<Size> scanTables(
-            DataInputStream in, IOBiFunction<String, Integer, Long> rowReader) throws IOException {
+    private interface RowReader {
+        /** Reads all rows of a table, and returns their size in bytes. */
+        long read(String table, int rows) throws IOException;
+    }
+
+    /** Reads the rest of a state, after its feature level. */
+    private static List<Size> scanTables(DataInputStream in, RowReader rowReader)
+            throws IOException {
         in.readNBytes(3 * Long.BYTES);
         var sizes = new ArrayList<Size>();
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             String name = in.readUTF();
             int rows = in.readInt();
-            sizes.add(new Size(name, rows, rowReader.apply(name, rows)));
+            sizes.add(new Size(name, rows, rowReader.read(name, rows)));
         }
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             readBytes(in);
