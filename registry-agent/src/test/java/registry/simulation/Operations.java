@@ -177,8 +177,8 @@ final class Operations {
             app.isRunning = true;
             then(10, () -> site.remove(app));
         }
-        // The message is sent during an attempt, so it may be due up to one gap later.
-        then(0, () -> site.crashLoops.put(service, site.now() + 2 * gap + 20));
+        // The delay counts from the second attempt, and the message waits for the next attempt.
+        then(0, () -> site.crashLoops.put(service, site.now() + 3 * gap + 20));
         while (offset < seconds) {
             List<App> attempt = new ArrayList<>();
             then(between(gap, gap + 3), () -> attempt.add(register(service, host, reusesId)));
