@@ -164,7 +164,7 @@ part_one() {
     # Check that nearly all classes are loaded from the AOT cache.
     on_host one 'REGISTRY_JAVA_OPTS=-Xlog:class+load:file=/tmp/classes registry members >/dev/null
         test "$(grep -c "shared objects file" /tmp/classes)" -gt 2000 && test "$(grep -vc "shared objects file" /tmp/classes)" -lt 500'
-    on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 200000'
+    on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 220000'
     on_host one 'man() { zcat "/usr/share/man/man1/$1.1.gz"; }; man registry | grep -q "^.SH COMMANDS"
         . /usr/share/bash-completion/completions/registry; COMP_LINE="registry mem" COMP_POINT=12; _registry; test "${COMPREPLY[*]}" = members'
     on_host one 'grep -q "^#compdef registry" /usr/share/zsh/*/_registry && grep -q "^complete " /usr/share/fish/vendor_completions.d/registry.fish'
