@@ -132,7 +132,7 @@ require_printed() {
 # Follows the tutorial while sampling the process list of all hosts, and checks where its secrets have gone.
 follow_tutorial() {
     while sleep 0.1; do ps -eww -o args=; done >"$work/arguments" &
-    local sampler=$!
+    local sampler=$! name
     follow "$cluster_page"
     kill $sampler
     grep -qE -- '-Xmx.* acl token create' "$work/arguments" || die "the samples of the process list missed the CLI"
@@ -141,6 +141,10 @@ follow_tutorial() {
         jq -er ".[].SecretID | select(length == 36)" /tmp/tokens' >"$work/secrets" || die "expected exactly one management token"
     printf '%s\n' "$key" "$webhook_url" >>"$work/secrets"
     ! grep -m 1 -Ff "$work/secrets" "$work/arguments" || die "a secret appeared in the arguments of a process"
+    for name in s1 s2 s3 web1 web2; do
+        on_host "$name" journalctl >"$work/last"
+        ! grep -m 1 -Ff "$work/secrets" "$work/last" || die "$name: a secret appeared in the log"
+    done
     ! grep -rlF "$secret_id" "$work"/*/upper/etc "$work"/{s2,s3,web1,web2}/upper/root || die "the management token has left the shell on s1"
 }
 
@@ -299,7 +303,7 @@ part_cluster() {
     within 60 web1 'registry kv get -keys registry-haproxy/ | grep web2'
     on_host web1 'test "$(registry members | grep -c alive)" = 5'
     on_host web1 'test "$(registry operator raft list-peers | grep -cE "leader|follower")" = 3'
-    within 60 web2 'systemctl show -p StatusText registry | grep "=3 servers, 2 services"'
+    within 60 web2 'systemctl show -p StatusText registry | grep "=3 servers, 1 service"'
     within 90 s1 'ls /var/lib/registry-snapshots/*.snap'
     for name in s1 s2 s3 web1 web2; do
         on_host "$name" 'curl -sSf -o /tmp/ui.html localhost:8500/ui/; grep -qi "<html" /tmp/ui.html

@@ -31,7 +31,7 @@ final class RunCommand {
         log.info(
                 "controller started: services={} agents={}",
                 config.services().size(),
-                config.agents());
+                config.agents().addresses());
         controller.join();
         // This exit code applies when the reconciler has failed. When a signal stops the process,
         // the shutdown hook sets the exit code.
