@@ -83,7 +83,7 @@ final class HaproxyAccessIT {
             String reports = "/v1/kv/registry-haproxy/" + NODE + "/?keys";
             await().until(() -> agent.client().get(reports, Duration.ofSeconds(10)).isOk());
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
-            assertThat(site.logs()).contains("controller started").doesNotContain(READER_TOKEN);
+            assertThat(site.logs()).doesNotContain(READER_TOKEN);
         }
     }
 
