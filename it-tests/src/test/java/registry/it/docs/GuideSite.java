@@ -119,6 +119,7 @@ final class GuideSite implements AutoCloseable {
             finish.run(server, "force-leave");
         }
         awaitVoters(server, voters);
+        awaitMembersInCatalog(server);
         awaitSummary(server, "\"Problems\":[]");
         // The command exits with 0 only if the cluster is healthy.
         finish.run(server, "registry status");
@@ -126,6 +127,21 @@ final class GuideSite implements AutoCloseable {
             assertThat(anonymous.put("/v1/acl/bootstrap", new byte[0], REQUEST_TIMEOUT).status())
                     .isEqualTo(403);
         }
+    }
+
+    /** Waits until every live agent has replaced the node of the same name from a snapshot. */
+    private static void awaitMembersInCatalog(Node server) {
+        eventually()
+                .untilAsserted(() -> {
+                    String nodes = get(server, "/v1/catalog/nodes").text();
+                    assertThat(
+                                    Json.tree(get(server, "/v1/agent/members").body())
+                                            .valueStream()
+                                            .filter(member -> member.path("Status").asInt() == 1))
+                            .isNotEmpty()
+                            .allMatch(member ->
+                                    nodes.contains(member.at("/Tags/id").asText("no ID")));
+                });
     }
 
     static void awaitVoters(Node server, long count) {
