@@ -98,7 +98,7 @@ verify-unit: test-programs
 
 verify-integration: test-programs build
 	@sh dev/install/earlier.sh target/earlier
-	@echo "running the integration tests (about 20 minutes on two cores)"
+	@echo "running the integration tests (about 25 minutes on two cores)"
 	@$(STEP) integration $(INTEGRATION) -Dregistry.excludedGroups=$(LONG),core
 
 verify-site: test-programs build
@@ -120,7 +120,7 @@ unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
 
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/install/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: about 20 minutes on two cores")
+	@$(if $(T),:,echo "running the integration tests: about 25 minutes on two cores")
 	@$(INTEGRATION) $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## run the long randomized tests
