@@ -154,7 +154,7 @@ final class ServerProblems {
                 .formatted(
                         available,
                         HealthMessages.count(servers.voters(), "server"),
-                        available == 1 ? "is" : "are");
+                        available == 1 || servers.voters() == 1 ? "is" : "are");
     }
 
     /**
