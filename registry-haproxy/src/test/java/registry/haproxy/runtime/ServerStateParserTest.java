@@ -1,0 +1,35 @@
+package registry.haproxy.runtime;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+class ServerStateParserTest {
+    /** Each column has a different value, because most components of a slot have the same type. */
+    @Test
+    void readsEachColumnIntoItsComponent() throws IOException {
+        String reply =
+                """
+                1
+                # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight \
+                srv_iweight srv_time_since_last_change srv_check_status srv_agent_state srv_port
+                3 web 7 srv7 10.0.0.1 2 8 50 100 31 15 22 8080
+                """;
+
+        Slot slot = Slot.parse(reply).get("web").getFirst();
+
+        assertThat(slot)
+                .returns(3, Slot::backendId)
+                .returns(7, Slot::id)
+                .returns("srv7", Slot::name)
+                .returns(2, Slot::operational)
+                .returns(8, Slot::admin)
+                .returns(50, Slot::weight)
+                .returns(31L, Slot::sinceChange)
+                .returns(15, Slot::checkStatus)
+                .returns(22, Slot::agent);
+        assertThat(slot.endpoint().addressText()).isEqualTo("10.0.0.1");
+        assertThat(slot.endpoint().port()).isEqualTo(8080);
+    }
+}
