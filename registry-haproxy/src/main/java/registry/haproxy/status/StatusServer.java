@@ -1,6 +1,5 @@
 package registry.haproxy.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -12,7 +11,9 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import registry.api.json.Json;
+import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
 import registry.common.client.BrowserDetector;
 import registry.common.os.TextFiles;
 
@@ -24,11 +25,10 @@ public final class StatusServer implements AutoCloseable {
      * A metric definition, parsed from one line of {@code metrics.txt}. The header of that file
      * describes the columns.
      */
-    private record Metric(String name, String type, boolean perService, String help, String field) {
+    private record Metric(String name, String type, boolean perService, String help) {
         static Metric parse(String line) {
             String[] columns = line.split(" ?\\| ?", -1);
-            return new Metric(
-                    columns[0], columns[1], columns[2].equals("service"), columns[3], columns[4]);
+            return new Metric(columns[0], columns[1], columns[2].equals("service"), columns[3]);
         }
     }
 
@@ -78,7 +78,7 @@ public final class StatusServer implements AutoCloseable {
                             + "IP address or an unqualified host name, such as localhost\n");
         }
         return exchange.getRequestURI().getPath().equals("/metrics")
-                ? metrics(Json.mapper().valueToTree(board.latest()))
+                ? metrics(board.latest())
                 : new Response(404, "text/plain", "not found; metrics are at /metrics\n");
     }
 
@@ -99,7 +99,7 @@ public final class StatusServer implements AutoCloseable {
      * Formats the metrics. Labels need no escaping, because service keys contain no special
      * characters.
      */
-    private Response metrics(JsonNode state) {
+    private Response metrics(HaproxyReport report) {
         var out = new StringBuilder();
         for (Metric metric : METRICS) {
             String name = metric.name();
@@ -107,31 +107,45 @@ public final class StatusServer implements AutoCloseable {
                     "# HELP %s %s\n# TYPE %s %s\n"
                             .formatted(name, metric.help(), name, metric.type()));
             if (metric.perService()) {
-                for (JsonNode row : state.path("services")) {
-                    String service = "{service=\"" + row.path("key").asText() + "\"} ";
-                    out.append(
-                            name
-                                    + service
-                                    + value(metric.field(), row.path(metric.field()))
-                                    + "\n");
+                for (Backend backend : report.services()) {
+                    String labels = "{service=\"" + backend.key() + "\"} ";
+                    out.append(name + labels + value(name, backend) + "\n");
                 }
             } else {
-                out.append(name + " " + value(metric.field(), state.path(metric.field())) + "\n");
+                out.append(name + " " + value(name, report) + "\n");
             }
         }
         return new Response(200, "text/plain; version=0.0.4; charset=utf-8", out.toString());
     }
 
-    private static String value(String field, JsonNode value) {
-        return switch (field) {
-            case "error" -> value.isTextual() ? "1" : "0";
-            case "lastResponseAt" -> value.isTextual() ? age(Instant.parse(value.asText())) : "NaN";
-            default -> Long.toString(value.asLong());
+    private static long value(String metric, HaproxyReport report) {
+        return switch (metric) {
+            case "registry_haproxy_in_sync" -> report.inSync() ? 1 : 0;
+            case "registry_haproxy_reloads_total" -> report.reloads();
+            case "registry_haproxy_changes_total" -> report.changes();
+            case "registry_haproxy_errors_total" -> report.errors();
+            default -> throw new IllegalArgumentException("unknown metric: " + metric);
         };
     }
 
-    private static String age(Instant since) {
-        return Double.toString(Duration.between(since, Instant.now()).toMillis() / 1000.0);
+    private static Number value(String metric, Backend backend) {
+        return switch (metric) {
+            case "registry_haproxy_service_instances" -> backend.instances();
+            case "registry_haproxy_service_draining" -> backend.drained();
+            case "registry_haproxy_service_skipped" -> backend.skipped();
+            case "registry_haproxy_service_stale" -> backend.stale() ? 1 : 0;
+            case "registry_haproxy_service_failed_requests_percent" -> backend.failedPercent();
+            case "registry_haproxy_service_query_failed" -> backend.error() == null ? 0 : 1;
+            case "registry_haproxy_service_last_response_age_seconds" ->
+                    ageSeconds(backend.lastResponseAt());
+            default -> throw new IllegalArgumentException("unknown metric: " + metric);
+        };
+    }
+
+    private static double ageSeconds(@Nullable Instant since) {
+        return since == null
+                ? Double.NaN
+                : Duration.between(since, Instant.now()).toMillis() / 1000.0;
     }
 
     @Override
