@@ -383,8 +383,7 @@ public final class Reconciler implements AutoCloseable {
                                 && !plan.needsReload()
                                 && !reload.isLoading()
                                 && problems.isEmpty(),
-                        reload.isLoading(),
-                        reload.reloads(),
+                        new PassResult.Reloads(reload.reloads(), reload.isLoading()),
                         changeCount,
                         haproxy.outage(now),
                         problems));

@@ -22,11 +22,17 @@ public record PassResult(
         List<View> services,
         @Nullable Worker worker,
         boolean isInSync,
-        boolean isLoading,
-        long reloads,
+        Reloads reloads,
         long changes,
         @Nullable String outage,
         List<String> problems) {
+    /**
+     * The reloads that have been performed since startup.
+     *
+     * @param isLoading whether a reload is in progress
+     */
+    public record Reloads(long count, boolean isLoading) {}
+
     List<Slot> slots(String backend) {
         return worker == null ? List.of() : worker.slots(backend);
     }

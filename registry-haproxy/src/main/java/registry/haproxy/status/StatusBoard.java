@@ -150,8 +150,8 @@ public final class StatusBoard {
                         pass.changes(),
                         pass.target() == null ? 0 : pass.target().version(),
                         pass.worker() == null ? 0 : pass.worker().version(),
-                        pass.reloads(),
-                        pass.reloads() == previous.reloads()
+                        pass.reloads().count(),
+                        pass.reloads().count() == previous.reloads()
                                 ? previous.lastReloadAt()
                                 : Instant.now(),
                         config.haproxy().statsPage(),

@@ -78,7 +78,7 @@ public final class StatusMonitor implements AutoCloseable {
     /** Records the result of a pass. The first call starts the loop. */
     public void update(PassResult pass) {
         latest = pass;
-        isLoading = pass.isLoading();
+        isLoading = pass.reloads().isLoading();
         loop.start();
     }
 

@@ -127,7 +127,15 @@ class StatusBoardTest {
                         _ -> {})) {
             monitor.update(
                     new PassResult(
-                            renderer, null, views, null, false, false, 0, 0, null, List.of()));
+                            renderer,
+                            null,
+                            views,
+                            null,
+                            false,
+                            new PassResult.Reloads(0, false),
+                            0,
+                            null,
+                            List.of()));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).isEmpty();
 
@@ -138,8 +146,7 @@ class StatusBoardTest {
                             views,
                             null,
                             false,
-                            false,
-                            0,
+                            new PassResult.Reloads(0, false),
                             0,
                             "no response",
                             List.of()));
