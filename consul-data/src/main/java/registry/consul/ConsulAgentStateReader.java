@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -38,9 +39,11 @@ public record ConsulAgentStateReader(
                 .anyMatch(name -> Files.exists(dataDir.resolve(name)));
     }
 
-    public static String nodeId(Path dataDir) throws IOException {
+    public static Optional<String> nodeId(Path dataDir) throws IOException {
         Path file = dataDir.resolve(NODE_ID);
-        return Files.exists(file) ? Files.readString(file).strip() : "";
+        return Files.exists(file)
+                ? Optional.of(Files.readString(file).strip()).filter(id -> !id.isEmpty())
+                : Optional.empty();
     }
 
     public static ConsulAgentStateReader read(Path dataDir, Instant now) throws IOException {

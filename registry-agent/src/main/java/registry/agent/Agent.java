@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.SortedMap;
 import java.util.function.Consumer;
@@ -320,14 +321,16 @@ public final class Agent implements AgentControl, AutoCloseable {
 
     /** Returns a client that sends requests with one of this agent's ACL tokens. */
     private ServerClient withToken(ServerClient serverClient, AgentTokenType tokenType) {
-        return new AgentTokenClient(serverClient, () -> storage.tokens.secret(tokenType));
+        return new AgentTokenClient(
+                serverClient, () -> storage.tokens.secret(tokenType).orElse(""));
     }
 
     private String serviceToken(LocalState.Source source) {
-        return storage.tokens.secret(
+        AgentTokenType type =
                 source == LocalState.Source.FILE
                         ? AgentTokenType.CONFIG_FILE_SERVICE_REGISTRATION
-                        : AgentTokenType.DEFAULT);
+                        : AgentTokenType.DEFAULT;
+        return storage.tokens.secret(type).orElse("");
     }
 
     private @Nullable SnapshotScheduler createSnapshotScheduler() {
@@ -373,7 +376,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         return SystemdStatus.describe(
                 config.node().server(),
                 config.server().bootstrapExpect(),
-                cluster.server == null ? "" : cluster.server.leader(),
+                cluster.server == null ? Optional.empty() : cluster.server.leaderAddress(),
                 cluster.membership.all(),
                 local.services().size());
     }

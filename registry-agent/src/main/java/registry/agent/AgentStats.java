@@ -77,7 +77,7 @@ final class AgentStats {
                 "leader",
                 server.consensus().isReadyLeader(),
                 "leader_addr",
-                server.leader(),
+                server.leaderAddress().orElse(""),
                 "server",
                 config.node().server());
     }

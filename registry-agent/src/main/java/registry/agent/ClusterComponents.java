@@ -105,7 +105,8 @@ final class ClusterComponents {
                                     tls,
                                     storage.keyring));
             selected.onChange(() ->
-                    members.announce(Map.of(MembershipView.CLUSTER_ID, selected.clusterId())));
+                    members.announce(
+                            Map.of(MembershipView.CLUSTER_ID, selected.clusterId().orElse(""))));
             binding = selected;
             router = closer.register(new RpcClient(membership, selected, storage.node.id()));
             return;
@@ -150,7 +151,7 @@ final class ClusterComponents {
                             + "with both encrypt_verify_incoming and encrypt_verify_outgoing "
                             + "enabled");
         }
-        return storage.tokens.secret(AgentTokenType.REPLICATION);
+        return storage.tokens.secret(AgentTokenType.REPLICATION).orElse("");
     }
 
     private Server createServer(

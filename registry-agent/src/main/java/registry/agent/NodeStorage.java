@@ -57,7 +57,7 @@ final class NodeStorage {
         keyring =
                 Keyring.of(
                         config.gossip().security(), directory.persistentFile("serf/local.keyring"));
-        String configuredId = migration.nodeId(config.node().id());
+        String configuredId = migration.nodeId(config.node().id()).orElse("");
         GossipMembership member = null;
         Database database;
         try {

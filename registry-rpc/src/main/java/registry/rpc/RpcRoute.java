@@ -1,6 +1,7 @@
 package registry.rpc;
 
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -69,9 +70,9 @@ public interface RpcRoute {
 
     /**
      * Returns the name of the metric in which agents record the duration of a write to this route,
-     * or "" if it is not recorded. The name is ignored for queries.
+     * or empty if it is not recorded. The name is ignored for queries.
      */
-    String timerName();
+    Optional<String> timerName();
 
     /**
      * Returns whether the route is part of the HTTP API. All other routes are internal: agents and
@@ -127,8 +128,8 @@ public interface RpcRoute {
         }
 
         @Override
-        public String timerName() {
-            return "";
+        public Optional<String> timerName() {
+            return Optional.empty();
         }
     }
 }

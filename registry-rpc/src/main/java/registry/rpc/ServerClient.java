@@ -35,8 +35,8 @@ public interface ServerClient {
         }
 
         @Override
-        default String leader() {
-            return serverClient().leader();
+        default Optional<String> leaderAddress() {
+            return serverClient().leaderAddress();
         }
 
         @Override
@@ -119,9 +119,9 @@ public interface ServerClient {
         return null;
     }
 
-    /** Returns the leader's RPC address as {@code ip:port}, or "" if no leader is known. */
-    default String leader() {
-        return "";
+    /** Returns the leader's RPC address as {@code ip:port}, or empty if no leader is known. */
+    default Optional<String> leaderAddress() {
+        return Optional.empty();
     }
 
     /**

@@ -52,8 +52,10 @@ final class AccessControl implements AclFilter {
         }
         Authorizer caller = resolve(state, request.credential());
         handlers.check(state, caller, request);
-        String override = ServerRoute.queryOptions(request).tokenOverride(state, request);
-        return override.isEmpty() ? caller : resolve(state, new Credential.Token(override));
+        return ServerRoute.queryOptions(request)
+                .tokenOverride(state, request)
+                .map(secret -> resolve(state, new Credential.Token(secret)))
+                .orElse(caller);
     }
 
     /**

@@ -319,7 +319,7 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     @Override
-    public String leader() {
+    public Optional<String> leaderAddress() {
         return consensus.leaderAddress();
     }
 

@@ -94,9 +94,9 @@ class ServerTest {
 
     @Test
     void reportsLeaderAndPeerAddresses() {
-        assertThat(test.server.leader()).isEqualTo("127.0.0.1:8300");
+        assertThat(test.server.leaderAddress()).hasValue("127.0.0.1:8300");
         assertThat(test.server.peers()).containsExactly("127.0.0.1:8300");
         test.consensus.depose();
-        assertThat(test.server.leader()).isEmpty();
+        assertThat(test.server.leaderAddress()).isEmpty();
     }
 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -32,7 +33,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
 
     private final SnapshotStore store;
     private final SnapshotStore.Source source;
-    private final Supplier<String> clusterId;
+    private final Supplier<Optional<String>> clusterId;
     private final Duration interval;
     private final Duration retryDelay;
     private final BooleanSupplier isOwner;
@@ -50,8 +51,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     /**
      * Creates a scheduler without starting it.
      *
-     * @param clusterId returns the ID of this server's cluster, or an empty string while it has
-     *     none. No snapshot is due until then.
+     * @param clusterId returns the ID of this server's cluster, or empty while it has none. No
+     *     snapshot is due until then.
      * @param isOwner returns whether this process is currently responsible for saving the
      *     snapshots. Normally, it returns true in only one process at a time.
      * @param metadata sets a key of the gossip metadata, from which the health summary learns the
@@ -60,7 +61,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     public SnapshotScheduler(
             SnapshotStore store,
             SnapshotStore.Source source,
-            Supplier<String> clusterId,
+            Supplier<Optional<String>> clusterId,
             Duration interval,
             BooleanSupplier isOwner,
             BiConsumer<String, String> metadata,
@@ -95,18 +96,21 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
         return interval.compareTo(POLL_INTERVAL) < 0 ? interval : POLL_INTERVAL;
     }
 
-    /**
-     * Saves a snapshot if one is due.
-     *
-     * @return null if no snapshot was due, an empty string on success, or the error message on
-     *     failure
-     */
+    /** The result of {@link #saveIfDue}. */
+    sealed interface Outcome {
+        record NotDue() implements Outcome {}
+
+        record Saved() implements Outcome {}
+
+        record Failed(String reason) implements Outcome {}
+    }
+
     @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread saves snapshots.
-    @Nullable String saveIfDue() throws InterruptedException {
+    Outcome saveIfDue() throws InterruptedException {
         Instant now = clock.now();
         try {
             if (!checkDue(now)) {
-                return null;
+                return new Outcome.NotDue();
             }
             SnapshotStore.Saved saved = store.save(source, now);
             lastSuccess = now;
@@ -118,7 +122,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
                     saved.id(),
                     saved.index(),
                     saved.bytes());
-            return "";
+            return new Outcome.Saved();
         } catch (IOException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
@@ -131,7 +135,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
                     "failed to save snapshot: retry_in={} error=\"{}\"",
                     GoDuration.format(retryDelay),
                     reason);
-            return reason;
+            return new Outcome.Failed(reason);
         }
     }
 
@@ -145,8 +149,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     private boolean checkDue(Instant now) throws IOException {
-        String cluster = clusterId.get();
-        if (cluster.isEmpty()) {
+        String cluster = clusterId.get().orElse(null);
+        if (cluster == null) {
             return false;
         }
         if (!cluster.equals(scheduledCluster)) {

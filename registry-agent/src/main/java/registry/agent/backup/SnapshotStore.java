@@ -99,8 +99,9 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /**
      * Returns a cluster's newest snapshot, or that of any cluster if {@code clusterId} is empty.
      */
-    public Optional<Path> newestFile(String clusterId) throws IOException {
-        List<SnapshotFile> files = clusterId.isEmpty() ? listSnapshots() : listSnapshots(clusterId);
+    public Optional<Path> newestFile(Optional<String> clusterId) throws IOException {
+        List<SnapshotFile> files =
+                clusterId.isEmpty() ? listSnapshots() : listSnapshots(clusterId.get());
         return files.stream().findFirst().map(SnapshotFile::file);
     }
 

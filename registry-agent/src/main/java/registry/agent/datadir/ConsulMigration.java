@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -72,16 +73,18 @@ public final class ConsulMigration {
 
     /**
      * Returns the configured node ID if there is one. If there is none and Consul's data is being
-     * imported, returns the ID from Consul's data directory. Returns an empty string if no valid ID
-     * is found.
+     * imported, returns the ID from Consul's data directory. Returns empty if no valid ID is found.
      */
-    public String nodeId(String configured) throws IOException {
-        String id = needed && configured.isEmpty() ? ConsulAgentStateReader.nodeId(dataDir) : "";
+    public Optional<String> nodeId(String configured) throws IOException {
+        if (!configured.isEmpty()) {
+            return Optional.of(configured);
+        }
+        Optional<String> id = needed ? ConsulAgentStateReader.nodeId(dataDir) : Optional.empty();
         try {
-            return id.isEmpty() ? configured : UUID.fromString(id).toString();
+            return id.map(UUID::fromString).map(UUID::toString);
         } catch (IllegalArgumentException e) {
-            log.warn("ignored invalid node ID in Consul data directory: node_id={}", id);
-            return "";
+            log.warn("ignored invalid node ID in Consul data directory: node_id={}", id.get());
+            return Optional.empty();
         }
     }
 
@@ -223,7 +226,9 @@ public final class ConsulMigration {
         awaitLeader(
                 () ->
                         server.consensus().isReadyLeader()
-                                || !List.of("", localAddress).contains(server.leader()),
+                                || !server.leaderAddress()
+                                        .orElse(localAddress)
+                                        .equals(localAddress),
                 LEADER_WAIT_TIMEOUT);
         return server.consensus().isReadyLeader() && server.consensus().peers().size() == 1;
     }

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -62,7 +63,7 @@ public final class DatabaseRecovery {
     private final Path dataDir;
     private final List<RowBackups.Row> backups;
     private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
-    private final String clusterId;
+    private final Optional<String> clusterId;
 
     /**
      * Reads the row backups and verifies that recovery is possible.
@@ -129,9 +130,9 @@ public final class DatabaseRecovery {
      * or a new random ID.
      */
     private String nodeId() {
-        String known =
-                config.node().id().isEmpty() ? LocalStore.nodeId(backups) : config.node().id();
-        return known.isEmpty() ? UUID.randomUUID().toString() : known;
+        return config.node().id().isEmpty()
+                ? LocalStore.nodeId(backups).orElseGet(() -> UUID.randomUUID().toString())
+                : config.node().id();
     }
 
     /**
@@ -161,7 +162,7 @@ public final class DatabaseRecovery {
                 if (config.node().server()) {
                     // Store the cluster ID with an empty peer list, so that the server waits for
                     // the leader to add it.
-                    new RaftStorage(store, stagingDir, id).bind(clusterId, List.of());
+                    new RaftStorage(store, stagingDir, id).bind(clusterId.orElse(""), List.of());
                 }
                 store.syncTo(store.mark());
             }
@@ -182,8 +183,8 @@ public final class DatabaseRecovery {
     private void awaitLeader(
             GossipMembership membership, String id, @Nullable TransportTls tls, Keyring keys)
             throws InterruptedException {
-        if (!clusterId.isEmpty()) {
-            try (var transport = new Transport(() -> clusterId, tls, keys);
+        if (clusterId.isPresent()) {
+            try (var transport = new Transport(clusterId::get, tls, keys);
                     var servers = new RpcClient(membership, transport, id)) {
                 awaitLeader(servers);
             }

@@ -115,7 +115,7 @@ final class Dispatcher {
         }
         if (response.status() == 403
                 && Arrays.equals(response.body(), UNKNOWN_TOKEN)
-                && !request.sentToken().isEmpty()) {
+                && request.sentToken().isPresent()) {
             logUnknownToken(route, request.client());
         }
         Series latency = latencyByRoute.get(route);

@@ -127,8 +127,7 @@ final class RequestRouter {
         try {
             QueryString query = QueryString.parse(info.query);
             return Optional.ofNullable(query)
-                    .map(parsed -> RequestTokenParser.parse(parsed, info.headers))
-                    .filter(secret -> !secret.isEmpty());
+                    .flatMap(parsed -> RequestTokenParser.parse(parsed, info.headers));
         } catch (ApiException tooManyParameters) {
             return Optional.empty();
         }

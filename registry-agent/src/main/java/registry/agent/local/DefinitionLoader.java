@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -97,10 +98,10 @@ record DefinitionLoader(
                 }
             }
         }
-        String bootId = HostEnvironment.bootId();
-        boolean hasRebooted = !stored.bootId().isEmpty() && !stored.bootId().equals(bootId);
+        Optional<String> bootId = HostEnvironment.bootId();
+        boolean hasRebooted = stored.bootId().isPresent() && !stored.bootId().equals(bootId);
         if (!stored.bootId().equals(bootId)) {
-            changes.putBootId(bootId);
+            changes.putBootId(bootId.orElse(""));
         }
         Set<String> orphanedResults = new HashSet<>(stored.results().keySet());
         for (LocalCheck check : created) {

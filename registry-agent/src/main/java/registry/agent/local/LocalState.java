@@ -414,7 +414,7 @@ public final class LocalState implements AutoCloseable {
         if (changedGroups.isEmpty()) {
             return;
         }
-        if (!serverClient.leader().isEmpty()) {
+        if (serverClient.leaderAddress().isPresent()) {
             push(changedGroups);
         }
         // Wait for the write, so that an acknowledged update survives if the process is killed.

@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
@@ -111,7 +112,7 @@ public final class LocalStore implements WatchStore {
             List<CheckDefinition> checks,
             Map<String, Result> results,
             boolean resultsLost,
-            String bootId) {}
+            Optional<String> bootId) {}
 
     private final NodeStore store;
     private final WriteBehindBuffer buffer = new WriteBehindBuffer(this::write);
@@ -125,13 +126,12 @@ public final class LocalStore implements WatchStore {
      * new random ID. The ID is durable when this method returns.
      */
     public String nodeId(String configured) {
-        byte[] stored = store.get(NodeStore.LOCAL, NODE_ID);
-        String storedId = stored == null ? "" : new String(stored, StandardCharsets.UTF_8);
+        Optional<String> stored = readId(NODE_ID);
         String id =
-                !configured.isEmpty()
-                        ? configured
-                        : storedId.isEmpty() ? UUID.randomUUID().toString() : storedId;
-        if (!id.equals(storedId)) {
+                configured.isEmpty()
+                        ? stored.orElseGet(() -> UUID.randomUUID().toString())
+                        : configured;
+        if (!stored.equals(Optional.of(id))) {
             store.put(NodeStore.LOCAL, NODE_ID, id.getBytes(StandardCharsets.UTF_8), true);
             store.backups().put(NodeStore.LOCAL, NODE_ID, id.getBytes(StandardCharsets.UTF_8));
         }
@@ -157,17 +157,14 @@ public final class LocalStore implements WatchStore {
         store.put(NodeStore.LOCAL, utf8(RESULTS_LOST), ByteArrays.NONE, true);
     }
 
-    /**
-     * Returns the node ID from the row backups of an unreadable database, or an empty string if
-     * there is none.
-     */
-    public static String nodeId(List<RowBackups.Row> backups) {
+    /** Returns the node ID from the row backups of an unreadable database, if they contain one. */
+    public static Optional<String> nodeId(List<RowBackups.Row> backups) {
         return backups.stream()
                 .filter(row -> row.family().equals(NodeStore.LOCAL))
                 .filter(row -> Arrays.equals(row.key(), NODE_ID))
                 .map(row -> new String(row.value(), StandardCharsets.UTF_8))
                 .findFirst()
-                .orElse("");
+                .filter(id -> !id.isEmpty());
     }
 
     Stored load() {
@@ -192,13 +189,13 @@ public final class LocalStore implements WatchStore {
                 });
         store.backups().replaceAll(NodeStore.LOCAL, backedUp);
         boolean resultsLost = store.get(NodeStore.LOCAL, utf8(RESULTS_LOST)) != null;
-        byte[] bootId = store.get(NodeStore.LOCAL, utf8(BOOT_ID));
-        return new Stored(
-                services,
-                checks,
-                results,
-                resultsLost,
-                bootId == null ? "" : new String(bootId, StandardCharsets.UTF_8));
+        return new Stored(services, checks, results, resultsLost, readId(utf8(BOOT_ID)));
+    }
+
+    private Optional<String> readId(byte[] key) {
+        return Optional.ofNullable(store.get(NodeStore.LOCAL, key))
+                .map(value -> new String(value, StandardCharsets.UTF_8))
+                .filter(id -> !id.isEmpty());
     }
 
     private static <T> void readInto(List<T> list, byte[] value, Class<T> type, String id) {

@@ -1,6 +1,7 @@
 package registry.agent.metrics;
 
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
@@ -34,13 +35,13 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
             queries.count();
             return callAndCount(request);
         }
-        String name = request.route().timerName();
+        Optional<String> name = request.route().timerName();
         long startNanos = System.nanoTime();
         try {
             return callAndCount(request);
         } finally {
-            if (!name.isEmpty()) {
-                timers.computeIfAbsent(name, metrics::sample).measureSince(startNanos);
+            if (name.isPresent()) {
+                timers.computeIfAbsent(name.get(), metrics::sample).measureSince(startNanos);
             }
         }
     }

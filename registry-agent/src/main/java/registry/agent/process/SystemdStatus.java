@@ -5,6 +5,7 @@ import java.net.ConnectException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -138,10 +139,14 @@ public final class SystemdStatus implements AutoCloseable {
      * Returns the status line that {@code systemctl status} shows.
      *
      * @param expect the value of {@code bootstrap_expect}; 0 on a client agent
-     * @param leader the leader's RPC address, or an empty string if there is no leader
+     * @param leaderAddress the leader's RPC address, or empty if there is no leader
      */
     public static String describe(
-            boolean server, int expect, String leader, List<Peer> members, int services) {
+            boolean server,
+            int expect,
+            Optional<String> leaderAddress,
+            List<Peer> members,
+            int services) {
         List<Peer> servers =
                 members.stream()
                         .filter(peer -> peer.server() && peer.state() == State.ALIVE)
@@ -152,7 +157,8 @@ public final class SystemdStatus implements AutoCloseable {
                     ? "waiting for a server: none is reachable; " + registered
                     : "%s, %s".formatted(count(servers.size(), "server"), registered);
         }
-        if (!leader.isEmpty()) {
+        if (leaderAddress.isPresent()) {
+            String leader = leaderAddress.get();
             String name =
                     servers.stream()
                             .filter(peer ->

@@ -54,7 +54,7 @@ public final class ClusterBinding implements AutoCloseable {
     private final BackgroundWriter fileWriter =
             new BackgroundWriter("cluster-file", Clock.SYSTEM, this::write);
 
-    private volatile String clusterId;
+    private volatile Optional<String> clusterId;
 
     /** Whether the last step stopped polling the servers. */
     private boolean isSettled;
@@ -91,7 +91,7 @@ public final class ClusterBinding implements AutoCloseable {
                 new ClusterSelector(
                         stored.selection(), members.joinAddresses(), Clock.SYSTEM.nanos());
         clusterId = selector.clusterId();
-        transport = new Transport(this::clusterId, tls, keys);
+        transport = new Transport(() -> clusterId().orElse(""), tls, keys);
         monitor = new ServerStatusPoller(transport, datacenter, nodeId, "", loop::wake);
         members.onChange(loop::wake);
         loop.start();
@@ -113,8 +113,8 @@ public final class ClusterBinding implements AutoCloseable {
         }
     }
 
-    /** Returns the ID of the agent's cluster, or an empty string until one has been selected. */
-    public String clusterId() {
+    /** Returns the ID of the agent's cluster, or empty until one has been selected. */
+    public Optional<String> clusterId() {
         return clusterId;
     }
 
@@ -163,11 +163,10 @@ public final class ClusterBinding implements AutoCloseable {
     /** Returns a description of the problem if servers respond but this agent cannot use them. */
     Optional<String> problem() {
         List<ServerStatus> responding = monitor.responses();
-        String selected = clusterId;
+        Optional<String> selected = clusterId;
         List<ServerStatus> own =
                 responding.stream()
-                        .filter(server ->
-                                !selected.isEmpty() && server.clusterId().equals(selected))
+                        .filter(server -> selected.equals(Optional.of(server.clusterId())))
                         .toList();
         if (responding.isEmpty() || own.stream().anyMatch(ServerStatus::isServing)) {
             return Optional.empty();
@@ -200,7 +199,7 @@ public final class ClusterBinding implements AutoCloseable {
                                         + "To move this agent to another cluster, "
                                         + "set retry_join to that cluster's servers, and "
                                         + "restart the agent")
-                                .formatted(selected, others));
+                                .formatted(selected.get(), others));
     }
 
     private static Optional<String> firstProblem(List<ServerStatus> servers) {

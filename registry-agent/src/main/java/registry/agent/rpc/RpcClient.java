@@ -218,7 +218,7 @@ public class RpcClient extends RetryingServerClient {
 
     /** Returns whether the next round probes every server. */
     boolean probesAll(boolean idle) {
-        return (!idle && pendingCalls() > 0) || leader().isEmpty();
+        return (!idle && pendingCalls() > 0) || leaderAddress().isEmpty();
     }
 
     @Override
@@ -288,7 +288,7 @@ public class RpcClient extends RetryingServerClient {
 
     private boolean hasCluster() {
         ClusterBinding selected = binding;
-        return selected == null || !selected.clusterId().isEmpty();
+        return selected == null || selected.clusterId().isPresent();
     }
 
     /** Requests the status of a server, with exponential backoff while it does not respond. */
@@ -334,19 +334,18 @@ public class RpcClient extends RetryingServerClient {
 
     /**
      * Returns the address of the current leader. If the responsive servers disagree, returns the
-     * address that is reported most often. Returns an empty string if no responsive server knows a
-     * leader.
+     * address that is reported most often. Returns empty if no responsive server knows a leader.
      */
     @Override
-    public String leader() {
+    public Optional<String> leaderAddress() {
         Map<String, Integer> votes = new HashMap<>();
-        String leader = "";
+        Optional<String> leader = Optional.empty();
         for (Candidate server : candidates.values()) {
             String seen = server.status.leader();
             if (server.isResponsive()
                     && !seen.isEmpty()
-                    && votes.merge(seen, 1, Integer::sum) > votes.getOrDefault(leader, 0)) {
-                leader = seen;
+                    && votes.merge(seen, 1, Integer::sum) > leader.map(votes::get).orElse(0)) {
+                leader = Optional.of(seen);
             }
         }
         return leader;
@@ -368,7 +367,7 @@ public class RpcClient extends RetryingServerClient {
      * value is empty, returns the first non-empty value from another responsive server.
      */
     private List<String> reportedByServers(Function<RemoteServer.Status, List<String>> field) {
-        Candidate leaderCandidate = candidates.get(leader());
+        Candidate leaderCandidate = leaderAddress().map(candidates::get).orElse(null);
         return Stream.concat(Stream.ofNullable(leaderCandidate), candidates.values().stream())
                 .filter(Candidate::isResponsive)
                 .map(server -> field.apply(server.status))
@@ -385,7 +384,8 @@ public class RpcClient extends RetryingServerClient {
 
     @Override
     protected @Nullable RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
-        Candidate leaderCandidate = stale ? null : candidates.get(leader());
+        Candidate leaderCandidate =
+                stale ? null : leaderAddress().map(candidates::get).orElse(null);
         if (leaderCandidate != null && isUsable(leaderCandidate, failed)) {
             return leaderCandidate.remote;
         }
@@ -438,7 +438,7 @@ public class RpcClient extends RetryingServerClient {
     @Override
     public Optional<String> clusterProblem() {
         Optional<String> problem = bindingProblem();
-        if (problem.isPresent() || binding == null || !binding.clusterId().isEmpty()) {
+        if (problem.isPresent() || binding == null || binding.clusterId().isPresent()) {
             return problem;
         }
         return Optional.of(

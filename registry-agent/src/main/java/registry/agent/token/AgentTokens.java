@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import org.slf4j.Logger;
@@ -131,20 +132,20 @@ public final class AgentTokens {
     }
 
     /**
-     * Returns the secret for a token type, or an empty string if there is none. The agent, DNS and
-     * service registration tokens fall back to the default token.
+     * Returns the secret for a token type, or empty if there is none. The agent, DNS and service
+     * registration tokens fall back to the default token.
      */
-    public String secret(AgentTokenType type) {
+    public Optional<String> secret(AgentTokenType type) {
         String secret = overrides.get(type);
         if (secret == null) {
             secret = config.secrets().getOrDefault(type, "");
         }
         if (!secret.isEmpty()) {
-            return secret;
+            return Optional.of(secret);
         }
         return switch (type) {
             case AGENT, DNS, CONFIG_FILE_SERVICE_REGISTRATION -> secret(AgentTokenType.DEFAULT);
-            default -> "";
+            default -> Optional.empty();
         };
     }
 

@@ -1,6 +1,7 @@
 package registry.agent.token;
 
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
@@ -47,18 +48,19 @@ public record NodeClient(ServerClient serverClient, AgentTokens tokens, String n
     }
 
     private String secretFor(ServerRequest request) throws InterruptedException {
-        String secret = tokens.secret(AgentTokenType.AGENT);
+        Optional<String> configured = tokens.secret(AgentTokenType.AGENT);
         String identity = tokens.nodeSecret();
-        if (secret.isEmpty()) {
+        if (configured.isEmpty()) {
             return identity;
         }
+        String secret = configured.get();
         List<Permission> required =
                 request.isWrite()
                         ? List.of(Permission.write(Resource.NODE, node))
                         : List.of(
                                 Permission.read(Resource.NODE, node),
                                 Permission.read(Resource.SERVICE, ""));
-        boolean isDefault = secret.equals(tokens.secret(AgentTokenType.DEFAULT));
+        boolean isDefault = configured.equals(tokens.secret(AgentTokenType.DEFAULT));
         return isDefault && !grants(secret, required) && grants(identity, required)
                 ? identity
                 : secret;

@@ -13,12 +13,14 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import registry.agent.backup.SnapshotScheduler.Outcome.NotDue;
 import registry.agent.config.SnapshotAgentConfig;
 import registry.common.task.VirtualClock;
 import registry.server.fsm.Fsm;
@@ -58,7 +60,13 @@ class SnapshotRetentionTest {
         SnapshotScheduler newScheduler() {
             var store = new SnapshotStore(new SnapshotAgentConfig(INTERVAL, retain, dir, ""), dir);
             return new SnapshotScheduler(
-                    store, this::write, () -> clusterId, INTERVAL, () -> true, (_, _) -> {}, clock);
+                    store,
+                    this::write,
+                    () -> Optional.of(clusterId).filter(id -> !id.isEmpty()),
+                    INTERVAL,
+                    () -> true,
+                    (_, _) -> {},
+                    clock);
         }
 
         private void write(OutputStream out) throws IOException {
@@ -103,7 +111,7 @@ class SnapshotRetentionTest {
             }
             server.isDiskFull = random.nextInt(10) == 0;
 
-            boolean hasAttempted = server.scheduler.saveIfDue() != null;
+            boolean hasAttempted = !(server.scheduler.saveIfDue() instanceof NotDue);
 
             assertThat(stored()).as("seed %d, step %d", seed, step).isEqualTo(expected);
             if (server.clusterId.isEmpty()) {
@@ -139,9 +147,13 @@ class SnapshotRetentionTest {
         server.scheduler.saveIfDue();
         var store = new SnapshotStore(new SnapshotAgentConfig(INTERVAL, retain, dir, ""), dir);
 
-        assertThat(store.newestFile("first").orElseThrow()).asString().endsWith("-first.snap");
-        assertThat(store.newestFile("third")).isEmpty();
-        assertThat(store.newestFile("")).isPresent().isEqualTo(store.newestFile("second"));
+        assertThat(store.newestFile(Optional.of("first")).orElseThrow())
+                .asString()
+                .endsWith("-first.snap");
+        assertThat(store.newestFile(Optional.of("third"))).isEmpty();
+        assertThat(store.newestFile(Optional.empty()))
+                .isPresent()
+                .isEqualTo(store.newestFile(Optional.of("second")));
     }
 
     /** Reads the serial numbers from the archives, in the order of their file names. */

@@ -13,11 +13,15 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.agent.backup.SnapshotScheduler.Outcome.Failed;
+import registry.agent.backup.SnapshotScheduler.Outcome.NotDue;
+import registry.agent.backup.SnapshotScheduler.Outcome.Saved;
 import registry.agent.config.SnapshotAgentConfig;
 import registry.common.identity.MembershipView;
 import registry.common.task.VirtualClock;
@@ -71,7 +75,7 @@ class SnapshotSchedulerTest {
                     }
                     out.write(archive, archive.length / 2, archive.length - archive.length / 2);
                 },
-                () -> CLUSTER,
+                () -> Optional.of(CLUSTER),
                 HOUR,
                 () -> isOwner,
                 metadata::put,
@@ -81,7 +85,7 @@ class SnapshotSchedulerTest {
     /** Saves the given number of snapshots, one hour apart. */
     private void save(SnapshotScheduler scheduler, int times) throws InterruptedException {
         for (int i = 0; i < times; i++) {
-            assertThat(scheduler.saveIfDue()).isEmpty();
+            assertThat(scheduler.saveIfDue()).isEqualTo(new Saved());
             clock.setNow(clock.now().plus(HOUR));
         }
     }
@@ -99,15 +103,15 @@ class SnapshotSchedulerTest {
     @Test
     void savesSnapshotWhenIntervalHasElapsed() throws Exception {
         var scheduler = scheduler(store(30, dir, ""));
-        assertThat(scheduler.saveIfDue()).isEmpty();
-        assertThat(scheduler.saveIfDue()).isNull();
+        assertThat(scheduler.saveIfDue()).isEqualTo(new Saved());
+        assertThat(scheduler.saveIfDue()).isEqualTo(new NotDue());
         clock.setNow(clock.now().plus(HOUR).minusSeconds(1));
-        assertThat(scheduler.saveIfDue()).isNull();
+        assertThat(scheduler.saveIfDue()).isEqualTo(new NotDue());
         // A new scheduler, such as one created after a restart, continues the same schedule.
-        assertThat(scheduler(store(30, dir, "")).saveIfDue()).isNull();
+        assertThat(scheduler(store(30, dir, "")).saveIfDue()).isEqualTo(new NotDue());
         clock.setNow(clock.now().plusSeconds(1));
-        assertThat(scheduler(store(30, dir, "")).saveIfDue()).isEmpty();
-        assertThat(scheduler.saveIfDue()).isNull();
+        assertThat(scheduler(store(30, dir, "")).saveIfDue()).isEqualTo(new Saved());
+        assertThat(scheduler.saveIfDue()).isEqualTo(new NotDue());
         assertThat(files()).containsExactly(name(START), name(START.plus(HOUR)));
         assertThat(Files.readAllBytes(dir.resolve(name(START)))).isEqualTo(archive);
         assertThat(
@@ -136,14 +140,14 @@ class SnapshotSchedulerTest {
         var scheduler = scheduler(store(1, dir, ""));
         save(scheduler, 1);
         failure = new IOException("No space left on device");
-        assertThat(scheduler.saveIfDue()).isEqualTo("No space left on device");
-        assertThat(scheduler.saveIfDue()).isNull();
+        assertThat(scheduler.saveIfDue()).isEqualTo(new Failed("No space left on device"));
+        assertThat(scheduler.saveIfDue()).isEqualTo(new NotDue());
         clock.setNow(clock.now().plusSeconds(60));
-        assertThat(scheduler.saveIfDue()).isEqualTo("No space left on device");
+        assertThat(scheduler.saveIfDue()).isEqualTo(new Failed("No space left on device"));
         assertThat(files()).containsExactly(name(START));
         failure = null;
         clock.setNow(clock.now().plusSeconds(60));
-        assertThat(scheduler.saveIfDue()).isEmpty();
+        assertThat(scheduler.saveIfDue()).isEqualTo(new Saved());
         assertThat(files()).containsExactly(name(clock.now()));
     }
 
@@ -152,7 +156,8 @@ class SnapshotSchedulerTest {
         var scheduler = scheduler(store(1, dir, ""));
         save(scheduler, 1);
         archive[archive.length / 2] ^= 1;
-        assertThat(scheduler.saveIfDue()).startsWith("snapshot verification failed: ");
+        assertThat(((Failed) scheduler.saveIfDue()).reason())
+                .startsWith("snapshot verification failed: ");
         assertThat(files()).containsExactly(name(START));
     }
 

@@ -139,12 +139,12 @@ class ConsulMigrationTest {
     void importsOnlyUntilMigrationCompletes() throws Exception {
         file("node-id", "88ADA96B-d328-722c-275e-3544b50d6acf\n");
         String id = "88ada96b-d328-722c-275e-3544b50d6acf";
-        assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
-        assertThat(ConsulMigration.begin(dir).nodeId("given")).isEqualTo("given");
+        assertThat(ConsulMigration.begin(dir).nodeId("")).hasValue(id);
+        assertThat(ConsulMigration.begin(dir).nodeId("given")).hasValue("given");
         Files.writeString(dir.resolve("format"), "1\n");
         // The data directory is now initialized, but the marker file "consul-import" still exists.
         // The import is therefore incomplete and runs again.
-        assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
+        assertThat(ConsulMigration.begin(dir).nodeId("")).hasValue(id);
         Files.delete(dir.resolve("consul-import"));
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEmpty();
     }

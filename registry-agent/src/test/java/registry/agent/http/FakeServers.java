@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -117,8 +118,8 @@ final class FakeServers implements ServerClient {
     }
 
     @Override
-    public String leader() {
-        return "127.0.0.1:8300";
+    public Optional<String> leaderAddress() {
+        return Optional.of("127.0.0.1:8300");
     }
 
     @Override

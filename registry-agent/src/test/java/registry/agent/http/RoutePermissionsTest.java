@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
@@ -324,8 +325,8 @@ class RoutePermissionsTest {
         }
 
         @Override
-        public String leader() {
-            return serverClient.leader();
+        public Optional<String> leaderAddress() {
+            return serverClient.leaderAddress();
         }
 
         @Override

@@ -62,7 +62,8 @@ final class TestApi implements AutoCloseable {
                         config,
                         config.catalogNode("11111111-2222-3333-4444-555555555501"),
                         new LocalStore(store),
-                        new AgentTokenClient(servers, () -> tokens.secret(AgentTokenType.AGENT)),
+                        new AgentTokenClient(
+                                servers, () -> tokens.secret(AgentTokenType.AGENT).orElse("")),
                         source -> "",
                         Clock.SYSTEM,
                         new Random(1));

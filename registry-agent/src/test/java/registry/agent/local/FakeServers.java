@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import registry.api.ApiException;
@@ -124,7 +125,7 @@ public final class FakeServers implements ServerClient {
         while (up && request.minIndex() >= index) {
             wait();
         }
-        if (leader().isEmpty()) {
+        if (leaderAddress().isEmpty()) {
             throw ApiException.noLeader();
         }
         if (responsesTooLarge) {
@@ -160,10 +161,10 @@ public final class FakeServers implements ServerClient {
     }
 
     @Override
-    public synchronized String leader() {
+    public synchronized Optional<String> leaderAddress() {
         boolean hasLeader = up;
         up |= upAfterObserved;
-        return hasLeader ? "127.0.0.1:8300" : "";
+        return hasLeader ? Optional.of("127.0.0.1:8300") : Optional.empty();
     }
 
     @Override

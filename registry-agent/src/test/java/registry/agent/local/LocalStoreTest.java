@@ -96,7 +96,7 @@ class LocalStoreTest {
         changes.deleteService("gone");
         store.sync(changes.submit());
         List<RowBackups.Row> backups = new RowBackups(dir).read();
-        assertThat(LocalStore.nodeId(backups)).isEqualTo(id);
+        assertThat(LocalStore.nodeId(backups)).hasValue(id);
         try (NodeStore fresh = NodeStore.open(other)) {
             backups.forEach(row -> fresh.put(row.family(), row.key(), row.value(), false));
             var recovered = new LocalStore(fresh);

@@ -9,6 +9,7 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
@@ -36,24 +37,30 @@ class SystemdStatusTest {
 
     @Test
     void describesBootstrapAndLeaderOnServer() {
-        assertThat(SystemdStatus.describe(true, 3, "", List.of(one, client), 0))
+        assertThat(SystemdStatus.describe(true, 3, Optional.empty(), List.of(one, client), 0))
                 .isEqualTo("waiting for 2 more servers: 1 of 3 found");
-        assertThat(SystemdStatus.describe(true, 3, "", List.of(one, two, dead), 0))
+        assertThat(SystemdStatus.describe(true, 3, Optional.empty(), List.of(one, two, dead), 0))
                 .isEqualTo("waiting for 1 more server: 2 of 3 found");
-        assertThat(SystemdStatus.describe(true, 1, "", List.of(one), 0))
+        assertThat(SystemdStatus.describe(true, 1, Optional.empty(), List.of(one), 0))
                 .isEqualTo("waiting for a leader among 1 server");
-        assertThat(SystemdStatus.describe(true, 3, "10.0.0.2:8300", List.of(one, two, client), 12))
+        assertThat(
+                        SystemdStatus.describe(
+                                true,
+                                3,
+                                Optional.of("10.0.0.2:8300"),
+                                List.of(one, two, client),
+                                12))
                 .isEqualTo("leader n2, 2 servers, 12 services");
-        assertThat(SystemdStatus.describe(true, 1, "10.0.0.1:8300", List.of(), 1))
+        assertThat(SystemdStatus.describe(true, 1, Optional.of("10.0.0.1:8300"), List.of(), 1))
                 .as("before gossip has started")
                 .isEqualTo("leader 10.0.0.1:8300, 1 server, 1 service");
     }
 
     @Test
     void describesKnownServersOnClient() {
-        assertThat(SystemdStatus.describe(false, 0, "", List.of(client, dead), 2))
+        assertThat(SystemdStatus.describe(false, 0, Optional.empty(), List.of(client, dead), 2))
                 .isEqualTo("waiting for a server: none is reachable; 2 services");
-        assertThat(SystemdStatus.describe(false, 0, "", List.of(client, one, two), 2))
+        assertThat(SystemdStatus.describe(false, 0, Optional.empty(), List.of(client, one, two), 2))
                 .isEqualTo("2 servers, 2 services");
     }
 

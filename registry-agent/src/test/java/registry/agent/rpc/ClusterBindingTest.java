@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -36,7 +37,7 @@ class ClusterBindingTest {
         try (ClusterBinding binding = bind(file)) {
             var contentAtChange = new CompletableFuture<String>();
             binding.onChange(() -> {
-                if (!binding.clusterId().isEmpty()) {
+                if (binding.clusterId().isPresent()) {
                     contentAtChange.complete(Files.exists(file) ? contentOf(file.toFile()) : "");
                 }
             });
@@ -52,7 +53,7 @@ class ClusterBindingTest {
         try (ClusterBinding binding = bind(notDirectory.resolve(ClusterBinding.FILE))) {
             startServer();
 
-            await().until(() -> binding.clusterId().equals(CLUSTER_ID));
+            await().until(() -> binding.clusterId().equals(Optional.of(CLUSTER_ID)));
         }
     }
 

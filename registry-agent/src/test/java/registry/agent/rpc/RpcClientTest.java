@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -121,8 +122,8 @@ class RpcClientTest {
         }
 
         @Override
-        public String leader() {
-            return leader;
+        public Optional<String> leaderAddress() {
+            return Optional.of(leader).filter(address -> !address.isEmpty());
         }
 
         @Override
@@ -218,7 +219,8 @@ class RpcClientTest {
         // from the leader (s2). Each fake server omits the other from its peer list, so a peer
         // list that contains s2 proves that s2 has responded.
         await().until(() ->
-                client.leader().equals(s2.address) && client.peers().contains(s2.address));
+                client.leaderAddress().equals(Optional.of(s2.address))
+                        && client.peers().contains(s2.address));
         Future<ApiResponse> response = HeldReads.startRead(client, query(0));
         assertThat(respondingServer(response)).isEqualTo("s2");
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
@@ -231,7 +233,7 @@ class RpcClientTest {
         s1.leader = s1.address;
         s2.leader = s1.address;
         RpcClient client = client();
-        await().until(() -> client.leader().equals(s1.address));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s1.address)));
         Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
         s2.leader = s2.address;
@@ -273,7 +275,7 @@ class RpcClientTest {
         await().until(() -> s1.held.size() == 1);
         var s2 = new FakeServer("s2", Freshness.LAGGING);
         s2.leader = s2.address;
-        await().until(() -> client.leader().equals(s2.address));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s2.address)));
 
         s1.held.completeAll(s1.reply(6));
 
@@ -286,7 +288,7 @@ class RpcClientTest {
         var s1 = new FakeServer("s1");
         s1.leader = s1.address;
         RpcClient client = client();
-        await().until(() -> client.leader().equals(s1.address));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s1.address)));
         byte[] block = new byte[1 << 20];
         new Random(1).nextBytes(block);
         s1.content =
@@ -321,7 +323,7 @@ class RpcClientTest {
         var s1 = new FakeServer("s1");
         s1.leader = s1.address;
         RpcClient client = client();
-        await().until(() -> client.leader().equals(s1.address));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s1.address)));
         Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
         response.cancel(true);
@@ -333,7 +335,7 @@ class RpcClientTest {
         var s1 = new FakeServer("s1");
         s1.leader = s1.address;
         RpcClient client = client();
-        await().until(() -> client.leader().equals(s1.address));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s1.address)));
         Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
         gossip.put("s1", s1.port, MembershipView.State.FAILED);
@@ -358,7 +360,8 @@ class RpcClientTest {
         gossip.peers.removeIf(peer -> peer.name().equals("s2"));
         RpcClient client = client();
         await().until(() ->
-                client.leader().equals(s1.address) && client.peers().contains(s1.address));
+                client.leaderAddress().equals(Optional.of(s1.address))
+                        && client.peers().contains(s1.address));
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(s1.ids).hasSize(1).doesNotContainNull();
         assertThat(s2.ids).containsExactly(s1.ids.getFirst().asRetry());
@@ -399,7 +402,7 @@ class RpcClientTest {
         var s2 = new FakeServer("s2");
         s2.leader = frozen("s1");
         RpcClient client = client();
-        await().until(() -> client.leader().equals(s2.leader));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s2.leader)));
         Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         long startNanos = System.nanoTime();
         s2.leader = s2.address;

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -107,7 +108,7 @@ class WanDirectoryTest {
                             this,
                             transport,
                             datacenter + "-s1",
-                            leader(),
+                            address(),
                             others,
                             ServerRoutes::find);
             transport.serve(rpc.service());
@@ -135,14 +136,18 @@ class WanDirectoryTest {
                     : ApiResponse.json(datacenter.getBytes(UTF_8)).withIndex(5);
         }
 
-        @Override
-        public String leader() {
+        String address() {
             return "127.0.0.1:" + at.getPort();
         }
 
         @Override
+        public Optional<String> leaderAddress() {
+            return Optional.of(address());
+        }
+
+        @Override
         public List<String> peers() {
-            return Stream.concat(Stream.of(leader()), otherVoters.stream()).toList();
+            return Stream.concat(Stream.of(address()), otherVoters.stream()).toList();
         }
 
         @Override
@@ -157,7 +162,7 @@ class WanDirectoryTest {
         for (Site site : sites) {
             servers.append(servers.isEmpty() ? "" : ",")
                     .append('"')
-                    .append(site.leader())
+                    .append(site.address())
                     .append('"');
         }
         String settings = "\"retry_interval_wan\": \"1s\", \"retry_join_wan\": [%s]";
@@ -201,7 +206,7 @@ class WanDirectoryTest {
                     public void publish(SortedMap<String, String> metadata) {}
                 };
         RpcClient client = closeLater(new RpcClient(members, transport, "c1"));
-        await().until(() -> !client.leader().isEmpty());
+        await().until(() -> client.leaderAddress().isPresent());
         return client;
     }
 
@@ -259,12 +264,12 @@ class WanDirectoryTest {
             Site added = addVoter(voters);
             replaced.close();
             await().until(() ->
-                    ((RemoteDatacenterClient) datacenters.in("dc2")).isResponsive(added.leader()));
+                    ((RemoteDatacenterClient) datacenters.in("dc2")).isResponsive(added.address()));
         }
         assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
         await().until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
         await().until(() ->
-                datacenters.warning().orElse("").contains("from " + configured.leader() + ";"));
+                datacenters.warning().orElse("").contains("from " + configured.address() + ";"));
 
         new Site("dc2", configured.at.getPort(), Datacenters.NONE);
         await().until(() -> datacenters.warning().isEmpty());
@@ -274,7 +279,7 @@ class WanDirectoryTest {
         voters.add(new Site("dc2", reservePort(), Datacenters.NONE));
         voters.forEach(each ->
                 each.otherVoters =
-                        voters.stream().filter(other -> other != each).map(Site::leader).toList());
+                        voters.stream().filter(other -> other != each).map(Site::address).toList());
         return voters.getLast();
     }
 
@@ -296,8 +301,8 @@ class WanDirectoryTest {
                         "",
                         "a.invalid:1",
                         "127.0.0.1:99999",
-                        withoutKey.leader(),
-                        otherDatacenter.leader());
+                        withoutKey.address(),
+                        otherDatacenter.address());
         WanDirectory datacenters = directoryOf(remote);
         await().until(() -> aliveCount(datacenters) > 0);
         var client = (RemoteDatacenterClient) datacenters.in("dc2");

@@ -20,21 +20,21 @@ final class AgentTokensTest {
 
         var restarted = new AgentTokens(dir, persisted(configured));
 
-        assertThat(restarted.secret(AgentTokenType.AGENT)).isEqualTo("http");
+        assertThat(restarted.secret(AgentTokenType.AGENT)).hasValue("http");
         assertThat(Files.getPosixFilePermissions(dir.resolve("acl-tokens.json")))
                 .isEqualTo(PosixFilePermissions.fromString("rw-------"));
 
         restarted.set(AgentTokenType.AGENT, "");
         assertThat(new AgentTokens(dir, persisted(configured)).secret(AgentTokenType.AGENT))
-                .isEqualTo("file");
+                .hasValue("file");
     }
 
     @Test
     void fallsBackToDefaultTokenForDnsAndAgent() throws IOException {
         var tokens = new AgentTokens(dir, persisted(Map.of(AgentTokenType.DEFAULT, "d")));
 
-        assertThat(tokens.secret(AgentTokenType.AGENT)).isEqualTo("d");
-        assertThat(tokens.secret(AgentTokenType.DNS)).isEqualTo("d");
+        assertThat(tokens.secret(AgentTokenType.AGENT)).hasValue("d");
+        assertThat(tokens.secret(AgentTokenType.DNS)).hasValue("d");
         assertThat(tokens.secret(AgentTokenType.AGENT_RECOVERY)).isEmpty();
     }
 
@@ -57,8 +57,8 @@ final class AgentTokensTest {
 
         var tokens = new AgentTokens(dir, persisted(Map.of(AgentTokenType.DEFAULT, "d")));
 
-        assertThat(tokens.secret(AgentTokenType.AGENT_RECOVERY)).isEqualTo("m");
-        assertThat(tokens.secret(AgentTokenType.DEFAULT)).isEqualTo("d");
+        assertThat(tokens.secret(AgentTokenType.AGENT_RECOVERY)).hasValue("m");
+        assertThat(tokens.secret(AgentTokenType.DEFAULT)).hasValue("d");
     }
 
     @Test
@@ -68,13 +68,13 @@ final class AgentTokensTest {
 
         tokens.set(AgentTokenType.AGENT, "http");
 
-        assertThat(tokens.secret(AgentTokenType.AGENT)).isEqualTo("http");
+        assertThat(tokens.secret(AgentTokenType.AGENT)).hasValue("http");
         assertThat(dir.resolve("acl-tokens.json")).doesNotExist();
         tokens.reload(config);
-        assertThat(tokens.secret(AgentTokenType.AGENT)).isEqualTo("file");
+        assertThat(tokens.secret(AgentTokenType.AGENT)).hasValue("file");
 
         new AgentTokens(dir, persisted(Map.of())).set(AgentTokenType.AGENT, "stored");
-        assertThat(new AgentTokens(dir, config).secret(AgentTokenType.AGENT)).isEqualTo("file");
+        assertThat(new AgentTokens(dir, config).secret(AgentTokenType.AGENT)).hasValue("file");
     }
 
     private static AgentTokens.Config persisted(Map<AgentTokenType, String> secrets) {

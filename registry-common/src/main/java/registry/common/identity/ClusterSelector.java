@@ -91,9 +91,9 @@ public final class ClusterSelector {
         return selection;
     }
 
-    /** Returns the cluster to which the agent may send requests, or an empty string. */
-    public String clusterId() {
-        return isUndecided ? "" : selection.clusterId();
+    /** Returns the cluster to which the agent may send requests, or empty if there is none. */
+    public Optional<String> clusterId() {
+        return Optional.of(selection.clusterId()).filter(id -> !isUndecided && !id.isEmpty());
     }
 
     /** Restarts the silence timeout after a period in which the servers were not polled. */
@@ -108,7 +108,7 @@ public final class ClusterSelector {
                 .map(MembershipView.Peer::clusterId)
                 .filter(id -> !id.isEmpty())
                 .collect(Collectors.toSet())
-                .equals(Set.of(clusterId()));
+                .equals(Set.of(clusterId().orElse("")));
     }
 
     private boolean hasNewJoinAddresses() {

@@ -7,6 +7,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -73,12 +74,13 @@ public final class HostEnvironment {
         return process;
     }
 
-    /** Returns an ID that changes when the host reboots, or an empty string if there is none. */
-    public static String bootId() {
+    /** Returns an ID that changes when the host reboots, or empty if there is none. */
+    public static Optional<String> bootId() {
         try {
-            return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+            String id = Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+            return id.isEmpty() ? Optional.empty() : Optional.of(id);
         } catch (IOException e) {
-            return "";
+            return Optional.empty();
         }
     }
 }

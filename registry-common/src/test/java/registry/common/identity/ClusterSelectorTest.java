@@ -76,7 +76,7 @@ class ClusterSelectorTest {
                             members, joinAddresses, joinTargets, List.of(responding)),
                     TimeUnit.SECONDS.toNanos(++seconds));
         }
-        return selector.clusterId();
+        return selector.clusterId().orElse("");
     }
 
     private void restart() {

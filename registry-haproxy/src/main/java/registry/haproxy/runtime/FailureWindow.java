@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -241,9 +242,9 @@ public final class FailureWindow {
         return impact;
     }
 
-    /** Returns the cause of the latest failure, or an empty string if {@link #percent} is 0. */
-    public String cause() {
-        return isFailing() ? cause : "";
+    /** Returns the cause of the latest failure, or empty if {@link #percent} is 0. */
+    public Optional<String> cause() {
+        return isFailing() ? Optional.of(cause) : Optional.empty();
     }
 
     public @Nullable Instant since() {

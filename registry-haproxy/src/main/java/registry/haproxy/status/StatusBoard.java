@@ -270,7 +270,7 @@ public final class StatusBoard {
                 up == 0 ? backup : null,
                 requests.percent(),
                 requests.impact(),
-                requests.cause(),
+                requests.cause().orElse(""),
                 requests.since(),
                 requests.lastFailureAt(),
                 failingServers,

@@ -295,7 +295,8 @@ public record AclEndpoint(
     private void requireEnabledOnAllServers() {
         List<String> disabled =
                 consensus.statuses().stream()
-                        .filter(status -> status.belongsToOrMayJoin(consensus.clusterId()))
+                        .filter(status ->
+                                status.belongsToOrMayJoin(consensus.clusterId().orElse("")))
                         .filter(status ->
                                 status.resources().acl().equals(ServerStatus.ACL_DISABLED))
                         .map(status -> status.server().name())

@@ -98,9 +98,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
-    public String clusterId() {
+    public Optional<String> clusterId() {
         ClusterView view = driver.view();
-        return view.raft() == null ? "" : view.clusterId();
+        return Optional.of(view.clusterId()).filter(id -> view.raft() != null && !id.isEmpty());
     }
 
     @Override
@@ -165,14 +165,17 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
-    public String leaderId() {
-        return queryRaft(node -> server(node.members().leaderId()).nodeId(), "");
+    public Optional<String> leaderId() {
+        return leader().map(Server::nodeId);
     }
 
     @Override
-    public String leaderAddress() {
-        String leader = queryRaft(node -> node.members().leaderId(), "");
-        return leader.isEmpty() ? "" : server(leader).address();
+    public Optional<String> leaderAddress() {
+        return leader().map(Server::address).filter(address -> !address.isEmpty());
+    }
+
+    private Optional<Server> leader() {
+        return queryRaft(node -> node.members().leaderId().map(this::server), Optional.empty());
     }
 
     @Override

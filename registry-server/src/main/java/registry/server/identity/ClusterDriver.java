@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -321,10 +322,11 @@ final class ClusterDriver implements AutoCloseable {
         if (!node.isLeader()) {
             voters.onFollowing(now);
         }
-        String leader = node.members().leaderId();
+        Optional<String> leader =
+                node.members().leaderId().filter(id -> isLeader || !id.equals(storage.raftId()));
         return new ClusterView.RaftState(
                 new ServerStatus.Raft(
-                        !isLeader && leader.equals(storage.raftId()) ? "" : leader,
+                        leader.orElse(""),
                         VoterManager.ids(node, true).stream().sorted().toList(),
                         node.members().unreachableVoters().stream().sorted().toList(),
                         storage.lastIndex()),

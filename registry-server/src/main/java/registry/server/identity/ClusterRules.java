@@ -49,41 +49,51 @@ final class ClusterRules {
         };
     }
 
-    /** Returns why a server waits for an operator or for its first cluster, or an empty string. */
-    static String problem(ClusterView view) {
-        String name = view.self().name();
-        String dataDir = view.local().dataDir();
+    /** Returns why a server waits for an operator or for its first cluster, if it does. */
+    static Optional<String> problem(ClusterView view) {
         return switch (view.phase()) {
-            case NODE_ID_CHANGED ->
-                    ("server %s does not vote because its data was written under node ID %s. It "
-                                    + "will join as a new server when it reaches the leader of "
-                                    + "cluster %s. If that cluster cannot elect a leader without this "
-                                    + "server, restore the old node_id or recover with peers.json. To "
-                                    + "join another cluster, move %s to another location")
-                            .formatted(name, view.disk().owner(), view.clusterId(), dataDir);
-            case SUSPENDED ->
-                    ("server %s does not vote because its cluster %s was replaced by a recovery "
-                                    + "with peers.json, which created cluster %s. Its data is "
-                                    + "unchanged. To join the recovered cluster, stop this server, "
-                                    + "move %s to another location and start it again. To return to "
-                                    + "the old cluster instead: (1) save a snapshot of the recovered cluster, "
-                                    + "(2) stop all of its servers and move their data directories aside, "
-                                    + "(3) only then run \"rm %s/%s\" on this server, and "
-                                    + "(4) start the stopped servers again")
-                            .formatted(
-                                    name,
-                                    view.clusterId(),
-                                    view.notes().claims().getFirst().newClusterId(),
-                                    dataDir,
-                                    dataDir,
-                                    SUSPENSION_FILE);
+            case NODE_ID_CHANGED -> Optional.of(nodeIdProblem(view));
+            case SUSPENDED -> Optional.of(suspensionProblem(view));
             case EMPTY ->
                     bootstrap(view, () -> "") instanceof Action.Wait wait
-                            ? "server %s has not joined a cluster: %s"
-                                    .formatted(name, wait.reason())
-                            : "";
-            case RECOVERING, STARTING, ACTIVE -> "";
+                            ? Optional.of(
+                                    "server %s has not joined a cluster: %s"
+                                            .formatted(view.self().name(), wait.reason()))
+                            : Optional.empty();
+            case RECOVERING, STARTING, ACTIVE -> Optional.empty();
         };
+    }
+
+    private static String nodeIdProblem(ClusterView view) {
+        return ("server %s does not vote because its data was written under node ID %s. It "
+                        + "will join as a new server when it reaches the leader of "
+                        + "cluster %s. If that cluster cannot elect a leader without this "
+                        + "server, restore the old node_id or recover with peers.json. To "
+                        + "join another cluster, move %s to another location")
+                .formatted(
+                        view.self().name(),
+                        view.disk().owner(),
+                        view.clusterId(),
+                        view.local().dataDir());
+    }
+
+    private static String suspensionProblem(ClusterView view) {
+        String dataDir = view.local().dataDir();
+        return ("server %s does not vote because its cluster %s was replaced by a recovery "
+                        + "with peers.json, which created cluster %s. Its data is "
+                        + "unchanged. To join the recovered cluster, stop this server, "
+                        + "move %s to another location and start it again. To return to "
+                        + "the old cluster instead: (1) save a snapshot of the recovered cluster, "
+                        + "(2) stop all of its servers and move their data directories aside, "
+                        + "(3) only then run \"rm %s/%s\" on this server, and "
+                        + "(4) start the stopped servers again")
+                .formatted(
+                        view.self().name(),
+                        view.clusterId(),
+                        view.notes().claims().getFirst().newClusterId(),
+                        dataDir,
+                        dataDir,
+                        SUSPENSION_FILE);
     }
 
     private static boolean hasDiscoveryTimedOut(ClusterView view) {
@@ -103,7 +113,7 @@ final class ClusterRules {
             return move.get();
         }
         if (view.phase() == Phase.SUSPENDED) {
-            return new Action.Wait(problem(view), true);
+            return new Action.Wait(suspensionProblem(view), true);
         }
         return raft.leadership() == null
                 ? ifSupported(view, view.clusterId(), Action.NONE)
@@ -195,7 +205,7 @@ final class ClusterRules {
                 ? new Action.Rejoin(
                         view.clusterId(),
                         "the data was written under node ID " + view.disk().owner())
-                : new Action.Wait(problem(view), true);
+                : new Action.Wait(nodeIdProblem(view), true);
     }
 
     private static Action recover(ClusterView view, Supplier<String> newClusterId) {

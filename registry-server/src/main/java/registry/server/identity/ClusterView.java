@@ -171,7 +171,7 @@ record ClusterView(
                 notes,
                 local.resources(),
                 local.removed(),
-                ClusterRules.problem(this));
+                ClusterRules.problem(this).orElse(""));
     }
 
     /** Returns the responses of the other members of this server's cluster. */

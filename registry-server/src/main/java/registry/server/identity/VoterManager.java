@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.function.BooleanSupplier;
@@ -238,10 +239,10 @@ final class VoterManager {
      * this server's ID.
      */
     private boolean isOtherServerLeader(JraftNode node) {
-        String leader = node.members().leaderId();
+        Optional<String> leader = node.members().leaderId();
         return !node.isLeader()
-                && !leader.isEmpty()
-                && !leader.equals(latest.get().self().raftId());
+                && leader.isPresent()
+                && !leader.get().equals(latest.get().self().raftId());
     }
 
     private static boolean transferToAny(JraftNode node, List<String> raftIds) {

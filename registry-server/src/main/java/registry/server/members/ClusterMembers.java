@@ -1,6 +1,7 @@
 package registry.server.members;
 
 import java.util.List;
+import java.util.Optional;
 import registry.common.identity.MembershipView;
 import registry.server.raft.Consensus;
 
@@ -15,9 +16,9 @@ public record ClusterMembers(Consensus consensus) {
      * is not foreign, because it will soon switch to this cluster.
      */
     public boolean isForeign(MembershipView.Peer member) {
-        String localId = consensus.clusterId();
+        Optional<String> localId = consensus.clusterId();
         String memberId = member.clusterId();
-        if (localId.isEmpty() || memberId.isEmpty() || memberId.equals(localId)) {
+        if (localId.isEmpty() || memberId.isEmpty() || memberId.equals(localId.get())) {
             return false;
         }
         return member.server()

@@ -16,7 +16,8 @@ public record StatusEndpoint(ServerClient server) {
     public static final ServerRoute<StatusEndpoint> LEADER =
             ServerRoute.query(
                     "Status.Leader",
-                    (endpoint, _) -> ReadPlan.now((_, _) -> endpoint.server.leader()));
+                    (endpoint, _) ->
+                            ReadPlan.now((_, _) -> endpoint.server.leaderAddress().orElse("")));
 
     /** The route that returns the RPC addresses of the voters. */
     public static final ServerRoute<StatusEndpoint> PEERS =

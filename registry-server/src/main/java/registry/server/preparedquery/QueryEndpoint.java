@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -89,9 +90,11 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      */
     private static final class ExecuteOptions implements ServerRoute.QueryOptions {
         @Override
-        public String tokenOverride(State state, ServerRequest request) {
+        public Optional<String> tokenOverride(State state, ServerRequest request) {
             PreparedQuery query = QueryTable.resolve(state, request.name());
-            return query == null ? "" : query.token();
+            return query == null || query.token().isEmpty()
+                    ? Optional.empty()
+                    : Optional.of(query.token());
         }
     }
 
@@ -330,7 +333,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
             boolean isStale = request.consistency() == Consistency.STALE;
             long ageNanos =
                     isStale ? TimeUnit.MILLISECONDS.toNanos(consensus.lastContactMillis()) : 0;
-            boolean knownLeader = !isStale || !consensus.leaderId().isEmpty();
+            boolean knownLeader = !isStale || consensus.leaderId().isPresent();
             return new Meta(0, ageNanos, knownLeader, consistency, false);
         }
     }

@@ -2,6 +2,7 @@ package registry.server.raft;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedMap;
@@ -74,11 +75,11 @@ public interface Consensus extends AutoCloseable {
      */
     boolean isReadyLeader();
 
-    /** Returns the ID of the current leader, or an empty string if no leader is known. */
-    String leaderId();
+    /** Returns the ID of the current leader, or empty if no leader is known. */
+    Optional<String> leaderId();
 
-    /** Returns the leader's RPC address as {@code ip:port}, or an empty string if it is unknown. */
-    String leaderAddress();
+    /** Returns the leader's RPC address as {@code ip:port}, or empty if it is unknown. */
+    Optional<String> leaderAddress();
 
     /**
      * Returns an upper bound for the age of the local state, in milliseconds. The bound applies to
@@ -114,9 +115,9 @@ public interface Consensus extends AutoCloseable {
         action.run();
     }
 
-    /** Returns the ID of this server's cluster, or an empty string until it has joined one. */
-    default String clusterId() {
-        return "";
+    /** Returns the ID of this server's cluster, or empty until it has joined one. */
+    default Optional<String> clusterId() {
+        return Optional.empty();
     }
 
     /** Returns the recoveries with {@code peers.json} that led to this cluster. */

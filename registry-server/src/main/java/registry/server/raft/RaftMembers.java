@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -47,20 +48,20 @@ public record RaftMembers(
 
     private static final int CHANGE_TIMEOUT_SECONDS = 20;
 
-    /** Returns the Raft ID of the current leader, or an empty string if no leader is known. */
-    public String leaderId() {
+    /** Returns the Raft ID of the current leader, or empty if no leader is known. */
+    public Optional<String> leaderId() {
         PeerId leader = node.query(node::getLeaderId, PeerId.emptyPeer());
-        return leader == null || leader.isEmpty() ? "" : leader.getIp();
+        return leader == null || leader.isEmpty() ? Optional.empty() : Optional.of(leader.getIp());
     }
 
     /** Returns the voters and learners, identified by Raft ID and without names or addresses. */
     public List<Peer> peers() {
-        String leader = leaderId();
+        Optional<String> leader = leaderId();
         Configuration configuration = node.knownConfiguration();
         List<Peer> peers = new ArrayList<>();
         for (PeerId voter : configuration.getPeers()) {
             String id = voter.getIp();
-            peers.add(new Peer(id, "", "", id.equals(leader), true));
+            peers.add(new Peer(id, "", "", leader.equals(Optional.of(id)), true));
         }
         for (PeerId learner : configuration.getLearners()) {
             peers.add(new Peer(learner.getIp(), "", "", false, false));

@@ -152,11 +152,11 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the cluster ID that is stored in the given backup rows, or an empty string if there
-     * is none. Used when the database itself is damaged.
+     * Returns the cluster ID that is stored in the given backup rows, or empty if there is none.
+     * Used when the database itself is damaged.
      */
-    public static String clusterId(List<RowBackups.Row> backups) {
-        return findBackup(backups, CLUSTER_ID).orElse("");
+    public static Optional<String> clusterId(List<RowBackups.Row> backups) {
+        return findBackup(backups, CLUSTER_ID).filter(id -> !id.isEmpty());
     }
 
     /**

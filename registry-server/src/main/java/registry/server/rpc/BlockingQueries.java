@@ -446,7 +446,7 @@ public final class BlockingQueries implements AutoCloseable {
             // Only the leader serves default and consistent reads, so the leader can be unknown
             // only for a stale read.
             boolean knowsLeader =
-                    request.consistency() != Consistency.STALE || !consensus.leaderId().isEmpty();
+                    request.consistency() != Consistency.STALE || consensus.leaderId().isPresent();
             var meta =
                     new ApiResponse.QueryMeta(
                             response.queryMeta().filtered(),

@@ -71,7 +71,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     private volatile boolean hasOthers = true;
 
     // These fields are used only by checkServers.
-    private String lastLeader = "";
+    private Optional<String> lastLeader = Optional.empty();
     private int checksToAbandon;
 
     /** The connection to another server. */
@@ -136,7 +136,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     @Override
     protected long checkServers(boolean idle) {
         List<String> voters = local.peers();
-        String leader = local.leader();
+        Optional<String> leader = local.leaderAddress();
         hasOthers = voters.size() > 1;
         connect(voters, leader);
         abandonFormerLeaders(leader);
@@ -156,14 +156,14 @@ public final class LeaderForwarder extends RetryingServerClient {
      * Connects to every voter in advance. If a firewall later blocks new connections, this server
      * can still reach any future leader and relay requests for other servers.
      */
-    private void connect(List<String> voters, String leader) {
+    private void connect(List<String> voters, Optional<String> leader) {
         for (String voter : voters) {
             if (!voter.equals(self)) {
                 others.computeIfAbsent(voter, OtherServer::new);
             }
         }
         others.forEach((address, other) -> {
-            if (!voters.contains(address) && !address.equals(leader)) {
+            if (!voters.contains(address) && !leader.equals(Optional.of(address))) {
                 others.remove(address);
                 other.direct.close();
             }
@@ -174,16 +174,16 @@ public final class LeaderForwarder extends RetryingServerClient {
      * Aborts the requests that may be waiting for a former leader, so that they are retried. The
      * former leader may be frozen and never respond.
      */
-    private void abandonFormerLeaders(String leader) {
+    private void abandonFormerLeaders(Optional<String> leader) {
         if (!leader.equals(lastLeader)) {
             lastLeader = leader;
             checksToAbandon = ABANDON_CHECKS;
         }
-        if (checksToAbandon > 0 && !leader.isEmpty()) {
+        if (checksToAbandon > 0 && leader.isPresent()) {
             checksToAbandon--;
             others.forEach((address, other) -> {
                 other.relay.abandon();
-                if (!address.equals(leader)) {
+                if (!address.equals(leader.get())) {
                     other.direct.abandon();
                 }
             });
@@ -236,8 +236,8 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
-    public String leader() {
-        return local.leader();
+    public Optional<String> leaderAddress() {
+        return local.leaderAddress();
     }
 
     @Override
@@ -268,8 +268,8 @@ public final class LeaderForwarder extends RetryingServerClient {
         if (allowStale && current != null && current.direct != lastFailed) {
             return current.direct;
         }
-        String leader = local.leader();
-        if ((allowStale && lastFailed != localTarget) || leader.equals(self)) {
+        Optional<String> leader = local.leaderAddress();
+        if ((allowStale && lastFailed != localTarget) || leader.equals(Optional.of(self))) {
             return localTarget;
         }
         if (leader.isEmpty()) {
@@ -278,7 +278,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         // Try the leader directly first. Relay through another server only if that attempt failed
         // and the leader is not connected. The relaying server makes only one attempt, so it does
         // not relay the request again, and no loop can form.
-        RemoteServer direct = others.computeIfAbsent(leader, OtherServer::new).direct;
+        RemoteServer direct = others.computeIfAbsent(leader.get(), OtherServer::new).direct;
         return direct == lastFailed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
     }
 
@@ -307,7 +307,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         // If leaderWaitMillis is 0, the request may have been relayed by a server that does not
         // know the leader. If this server does not know the leader either, handle the request
         // locally, because relaying it again could create a loop.
-        return leaderWaitMillis == 0 && local.leader().isEmpty()
+        return leaderWaitMillis == 0 && local.leaderAddress().isEmpty()
                 ? local.call(request)
                 : super.call(request, leaderWaitMillis);
     }

@@ -139,7 +139,7 @@ public final class RpcServer implements PeerConnection.Handler {
                         request.reply(
                                 RpcCodec.status(
                                         new RemoteServer.Status(
-                                                local.leader(),
+                                                local.leaderAddress().orElse(""),
                                                 local.peers(),
                                                 local.freshness(),
                                                 datacenters.names(),

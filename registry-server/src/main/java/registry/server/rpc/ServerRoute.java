@@ -3,6 +3,7 @@ package registry.server.rpc;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
@@ -73,11 +74,11 @@ public final class ServerRoute<E> implements RpcRoute {
         }
 
         /**
-         * Returns the secret of the ACL token to use for this query, or "" to use the caller's
+         * Returns the secret of the ACL token to use for this query, or empty to use the caller's
          * token.
          */
-        default String tokenOverride(State state, ServerRequest request) {
-            return "";
+        default Optional<String> tokenOverride(State state, ServerRequest request) {
+            return Optional.empty();
         }
 
         /**
@@ -105,7 +106,7 @@ public final class ServerRoute<E> implements RpcRoute {
     private final String name;
     private final List<String> params;
     private final Set<RouteFlag> flags;
-    private final String timerName;
+    private final @Nullable String timerName;
 
     /** The handler of a write or a leader query, or null if the kind is {@link Kind#QUERY}. */
     private final @Nullable Handler<E> handler;
@@ -119,7 +120,7 @@ public final class ServerRoute<E> implements RpcRoute {
             String path,
             List<String> params,
             Set<RouteFlag> flags,
-            String timerName,
+            @Nullable String timerName,
             @Nullable Handler<E> handler,
             @Nullable Query<E> query) {
         this.kind = kind;
@@ -150,7 +151,14 @@ public final class ServerRoute<E> implements RpcRoute {
             String... params) {
         var query = new Query<>(check, planner, QueryOptions.DEFAULT);
         return new ServerRoute<>(
-                Kind.QUERY, "GET", path, List.of(params), Set.of(RouteFlag.READ), "", null, query);
+                Kind.QUERY,
+                "GET",
+                path,
+                List.of(params),
+                Set.of(RouteFlag.READ),
+                null,
+                null,
+                query);
     }
 
     /**
@@ -169,7 +177,7 @@ public final class ServerRoute<E> implements RpcRoute {
     public static <E> ServerRoute<E> leaderQuery(
             String method, String path, Handler<E> handler, String... params) {
         return new ServerRoute<>(
-                Kind.LEADER_QUERY, method, path, List.of(params), Set.of(), "", handler, null);
+                Kind.LEADER_QUERY, method, path, List.of(params), Set.of(), null, handler, null);
     }
 
     /** Declares a {@linkplain Kind#WRITE write}. */
@@ -180,7 +188,7 @@ public final class ServerRoute<E> implements RpcRoute {
                     "GET " + path + " cannot be a write: declare it as a query or a leader query");
         }
         return new ServerRoute<>(
-                Kind.WRITE, method, path, List.of(params), Set.of(), "", handler, null);
+                Kind.WRITE, method, path, List.of(params), Set.of(), null, handler, null);
     }
 
     /** Returns a copy with additional flags. */
@@ -269,8 +277,8 @@ public final class ServerRoute<E> implements RpcRoute {
     }
 
     @Override
-    public String timerName() {
-        return timerName;
+    public Optional<String> timerName() {
+        return Optional.ofNullable(timerName);
     }
 
     @Override

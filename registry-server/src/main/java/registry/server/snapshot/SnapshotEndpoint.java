@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -82,14 +83,14 @@ public record SnapshotEndpoint(
             throws IOException, InterruptedException {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         while (true) {
-            String clusterId = consensus.clusterId();
+            Optional<String> clusterId = consensus.clusterId();
             Exception failure = null;
             try {
                 consensus.readIndex().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
                 State state = store.current();
                 // A server can join a cluster, or abandon a provisional one, while it waits.
-                if (!clusterId.isEmpty() && clusterId.equals(consensus.clusterId())) {
-                    archive(state, clusterId).writeTo(out);
+                if (clusterId.isPresent() && clusterId.equals(consensus.clusterId())) {
+                    archive(state, clusterId.get()).writeTo(out);
                     return;
                 }
             } catch (ExecutionException | TimeoutException e) {
@@ -104,7 +105,7 @@ public record SnapshotEndpoint(
     }
 
     private ApiResponse archive(State state) {
-        return archive(state, consensus.clusterId());
+        return archive(state, consensus.clusterId().orElse(""));
     }
 
     private ApiResponse archive(State state, String clusterId) {

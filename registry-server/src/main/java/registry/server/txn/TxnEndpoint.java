@@ -107,7 +107,7 @@ public record TxnEndpoint(
             boolean notModified) {}
 
     private ApiResponse readResponse(ServerRequest request, TxnResult result, long contactMillis) {
-        boolean knownLeader = !consensus.leaderId().isEmpty();
+        boolean knownLeader = consensus.leaderId().isPresent();
         long contact = TimeUnit.MILLISECONDS.toNanos(contactMillis);
         var read = new ReadResponse(result, 0, contact, knownLeader, "", false);
         return ApiResponse.json(ByteArrays.NONE)

@@ -2,6 +2,7 @@ package registry.server.autopilot;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -22,8 +23,8 @@ public final class FakeConsensus implements Consensus {
     public List<Recovery> ancestry = List.of();
 
     @Override
-    public String clusterId() {
-        return clusterId;
+    public Optional<String> clusterId() {
+        return Optional.of(clusterId).filter(id -> !id.isEmpty());
     }
 
     @Override
@@ -84,13 +85,13 @@ public final class FakeConsensus implements Consensus {
     }
 
     @Override
-    public String leaderId() {
-        return "s1";
+    public Optional<String> leaderId() {
+        return Optional.of("s1");
     }
 
     @Override
-    public String leaderAddress() {
-        return "10.0.0.1:8300";
+    public Optional<String> leaderAddress() {
+        return Optional.of("10.0.0.1:8300");
     }
 
     @Override

@@ -65,7 +65,7 @@ final class SimulatedHost {
     /** Returns the cluster ID that the agent announces in gossip. */
     String clusterId() {
         if (process != null && process.selector != null) {
-            return process.selector.clusterId();
+            return process.selector.clusterId().orElse("");
         }
         return runsRaft() ? disk.clusterId : "";
     }

@@ -50,7 +50,7 @@ class JraftNodeTest {
             }
             assertThat(server.stateMachine.events()).containsExactly("leading 1 after 0");
             assertThat(server.consensus.members().leaderId())
-                    .isEqualTo(server.consensus.stats().get("raft_id"));
+                    .hasValue(server.consensus.stats().get("raft_id"));
         }
         assertThat(indexes.stream().mapToLong(index -> (long) index).toArray())
                 .isSorted()
@@ -198,7 +198,7 @@ class JraftNodeTest {
             storage.saveNotes(ClusterNotes.NONE, true);
         }
         List<RowBackups.Row> backups = new RowBackups(tmp).read();
-        assertThat(RaftStorage.clusterId(backups)).isEqualTo("c1");
+        assertThat(RaftStorage.clusterId(backups)).hasValue("c1");
         assertThat(RaftStorage.hasPeers(backups)).contains(true);
     }
 

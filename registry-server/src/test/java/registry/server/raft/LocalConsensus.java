@@ -3,6 +3,7 @@ package registry.server.raft;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -119,13 +120,13 @@ public final class LocalConsensus implements Consensus {
     }
 
     @Override
-    public String leaderId() {
-        return leading ? SELF.id() : followed;
+    public Optional<String> leaderId() {
+        return Optional.of(leading ? SELF.id() : followed).filter(id -> !id.isEmpty());
     }
 
     @Override
-    public String leaderAddress() {
-        return leading ? SELF.address() : "";
+    public Optional<String> leaderAddress() {
+        return leading ? Optional.of(SELF.address()) : Optional.empty();
     }
 
     @Override
@@ -186,8 +187,8 @@ public final class LocalConsensus implements Consensus {
     }
 
     @Override
-    public String clusterId() {
-        return clusterId;
+    public Optional<String> clusterId() {
+        return Optional.of(clusterId).filter(id -> !id.isEmpty());
     }
 
     private volatile List<PeerLevel> featureLevels = List.of();

@@ -95,7 +95,7 @@ class RaftClusterTest {
                             member.consensus
                                     .members()
                                     .leaderId()
-                                    .equals(leaders.getFirst().raftId));
+                                    .equals(Optional.of(leaders.getFirst().raftId)));
         });
     }
 

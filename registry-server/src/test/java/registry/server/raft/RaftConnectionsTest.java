@@ -226,7 +226,7 @@ class RaftConnectionsTest {
                 first.close(new IOException("cut"));
                 awaitWakeUp().until(() -> leader.connection() != first);
                 assertThat(send(leader, probe)).isInstanceOf(AppendEntriesResponse.class);
-                assertThat(follower.members().leaderId()).isEqualTo("peer");
+                assertThat(follower.members().leaderId()).hasValue("peer");
             }
         }
     }

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -83,8 +84,8 @@ class LeaderForwarderTest {
         }
 
         @Override
-        public String leader() {
-            return leader;
+        public Optional<String> leaderAddress() {
+            return Optional.of(leader).filter(address -> !address.isEmpty());
         }
 
         @Override
@@ -546,8 +547,8 @@ class LeaderForwarderTest {
         }
 
         @Override
-        public String leader() {
-            return "127.0.0.1:8300";
+        public Optional<String> leaderAddress() {
+            return Optional.of("127.0.0.1:8300");
         }
 
         @Override
@@ -569,8 +570,8 @@ class LeaderForwarderTest {
         }
 
         @Override
-        public String leader() {
-            return "127.0.0.1:8300";
+        public Optional<String> leaderAddress() {
+            return Optional.of("127.0.0.1:8300");
         }
 
         @Override

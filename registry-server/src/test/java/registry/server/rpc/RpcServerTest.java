@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -51,8 +52,8 @@ class RpcServerTest {
         }
 
         @Override
-        public String leader() {
-            return LEADER;
+        public Optional<String> leaderAddress() {
+            return Optional.of(LEADER);
         }
 
         @Override

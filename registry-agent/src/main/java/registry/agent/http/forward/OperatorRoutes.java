@@ -3,6 +3,7 @@ package registry.agent.http.forward;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -45,7 +46,10 @@ record OperatorRoutes(
         RouteTable.Builder open = table.with(RequiredPermission.NONE);
         open.add("GET", "/v1/catalog/datacenters", r -> ApiResponse.json(r, datacenters()));
         open.add("GET", "/v1/coordinate/datacenters", this::datacenterCoordinates);
-        open.add("GET", "/v1/status/leader", status(ServerClient::leader, StatusEndpoint.LEADER));
+        open.add(
+                "GET",
+                "/v1/status/leader",
+                status(servers -> servers.leaderAddress().orElse(""), StatusEndpoint.LEADER));
         open.add("GET", "/v1/status/peers", status(ServerClient::peers, StatusEndpoint.PEERS));
     }
 
@@ -101,7 +105,7 @@ record OperatorRoutes(
      * Returns the Raft voters known to this agent. This works even if the cluster has no leader.
      */
     private RaftConfiguration localRaftConfiguration() {
-        String leader = serverClient.leader();
+        Optional<String> leader = serverClient.leaderAddress();
         var rows = new ArrayList<RaftServer>();
         for (String address : serverClient.peers()) {
             String id = "";
@@ -112,7 +116,8 @@ record OperatorRoutes(
                     node = member.name();
                 }
             }
-            rows.add(new RaftServer(id, node, address, address.equals(leader), PROTOCOL, true));
+            boolean isLeader = leader.equals(Optional.of(address));
+            rows.add(new RaftServer(id, node, address, isLeader, PROTOCOL, true));
         }
         return new RaftConfiguration(rows, 0);
     }

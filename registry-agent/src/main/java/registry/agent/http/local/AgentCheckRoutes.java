@@ -80,7 +80,7 @@ record AgentCheckRoutes(LocalState local) {
                 .ifPresent(error -> {
                     throw ApiException.badRequest(error);
                 });
-        local.addCheck(request.authorizer(), check.withAliasToken(request.sentToken()));
+        local.addCheck(request.authorizer(), check.withAliasToken(request.sentToken().orElse("")));
         return ApiResponse.empty(200);
     }
 

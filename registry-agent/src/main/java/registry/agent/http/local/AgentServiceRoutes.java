@@ -136,7 +136,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local) {
                 RequestBodyDecoder.read(request.body(), AgentServiceRoutes::definition);
         // Store the token, so that anti-entropy uses the caller's permissions, even after a
         // restart.
-        String token = submitted.token().isEmpty() ? request.sentToken() : submitted.token();
+        String token =
+                submitted.token().isEmpty() ? request.sentToken().orElse("") : submitted.token();
         List<CheckDefinition> checks =
                 submitted.checks().stream().map(check -> check.withAliasToken(token)).toList();
         ServiceDefinition service = submitted.with(token, checks, submitted.weights());

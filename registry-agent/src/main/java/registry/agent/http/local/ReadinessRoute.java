@@ -41,7 +41,7 @@ record ReadinessRoute(
     }
 
     ApiResponse check() {
-        if (servers.leader().isEmpty()) {
+        if (servers.leaderAddress().isEmpty()) {
             return ApiResponse.text(503, ErrorTexts.NO_LEADER);
         }
         if (rpcAddress.isPresent()) {

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -184,10 +185,10 @@ public final class AclCache {
      * tokens, and those must not cause errors while ACLs are disabled.
      */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
-        String secret = RequestTokenParser.parse(query, headers);
-        return secret.isEmpty()
-                ? agentTokens.secret(AgentTokenType.DEFAULT)
-                : Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH);
+        return RequestTokenParser.parse(query, headers)
+                .map(secret -> Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH))
+                .or(() -> agentTokens.secret(AgentTokenType.DEFAULT))
+                .orElse("");
     }
 
     /** Returns whether {@link #authorizer} can be called without loading the token first. */
@@ -312,9 +313,9 @@ public final class AclCache {
     }
 
     private boolean isRecovery(String secret) {
-        String configured = agentTokens.secret(AgentTokenType.AGENT_RECOVERY);
-        return !configured.isEmpty()
-                && MessageDigest.isEqual(configured.getBytes(UTF_8), secret.getBytes(UTF_8));
+        Optional<String> configured = agentTokens.secret(AgentTokenType.AGENT_RECOVERY);
+        return configured.isPresent()
+                && MessageDigest.isEqual(configured.get().getBytes(UTF_8), secret.getBytes(UTF_8));
     }
 
     /** A cached token, whose permissions are refreshed from the servers in the background. */

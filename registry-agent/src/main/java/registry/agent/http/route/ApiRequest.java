@@ -2,6 +2,7 @@ package registry.agent.http.route;
 
 import java.io.InputStream;
 import java.net.InetAddress;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -151,10 +152,10 @@ public record ApiRequest(
     }
 
     /**
-     * Returns the token secret sent with the request, or an empty string. Does not fall back to the
-     * agent's default token.
+     * Returns the token secret sent with the request, if any. Does not fall back to the agent's
+     * default token.
      */
-    public String sentToken() {
+    public Optional<String> sentToken() {
         return RequestTokenParser.parse(query, headers);
     }
 

@@ -1,5 +1,6 @@
 package registry.agent.http.route;
 
+import java.util.Optional;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -10,25 +11,24 @@ public final class RequestTokenParser {
     private RequestTokenParser() {}
 
     /**
-     * Returns the token secret of a request, or an empty string if there is none. The sources are,
-     * in order of precedence, the {@code token} parameter, the {@code X-Consul-Token} header and
-     * the bearer token.
+     * Returns the token secret of a request, or empty if there is none. The sources are, in order
+     * of precedence, the {@code token} parameter, the {@code X-Consul-Token} header and the bearer
+     * token.
      */
-    public static String parse(QueryString query, UnaryOperator<@Nullable String> headers) {
-        String secret = query.first("token");
-        if (secret.isEmpty()) {
-            secret = orEmpty(headers.apply("X-Consul-Token"));
-        }
-        if (!secret.isEmpty()) {
-            return secret;
-        }
-        String credentials = orEmpty(headers.apply("Authorization"));
-        return credentials.regionMatches(true, 0, BEARER, 0, BEARER.length())
-                ? credentials.substring(BEARER.length()).strip()
-                : "";
+    public static Optional<String> parse(
+            QueryString query, UnaryOperator<@Nullable String> headers) {
+        return nonEmpty(query.first("token"))
+                .or(() -> nonEmpty(headers.apply("X-Consul-Token")))
+                .or(() -> bearerToken(headers.apply("Authorization")));
     }
 
-    private static String orEmpty(@Nullable String text) {
-        return text == null ? "" : text;
+    private static Optional<String> bearerToken(@Nullable String credentials) {
+        return credentials != null && credentials.regionMatches(true, 0, BEARER, 0, BEARER.length())
+                ? nonEmpty(credentials.substring(BEARER.length()).strip())
+                : Optional.empty();
+    }
+
+    private static Optional<String> nonEmpty(@Nullable String text) {
+        return text == null || text.isEmpty() ? Optional.empty() : Optional.of(text);
     }
 }

@@ -13,7 +13,8 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 class ReadinessRouteTest {
-    private record KnownServers(String leader, List<String> peers, Freshness freshness)
+    private record KnownServers(
+            Optional<String> leaderAddress, List<String> peers, Freshness freshness)
             implements ServerClient {
         @Override
         public ApiResponse call(ServerRequest request) {
@@ -24,16 +25,18 @@ class ReadinessRouteTest {
     @ParameterizedTest
     @CsvSource({
         "b:8300, a:8300, CURRENT, 200, Ready",
-        "b:8300, '', CURRENT, 503, No cluster leader",
+        "b:8300, , CURRENT, 503, No cluster leader",
         "b:8300, a:8300, NOT_CAUGHT_UP, 503, Server has not caught up with the leader",
         "b:8300, a:8300, LAGGING, 503, Server has not caught up with the leader",
         "learner:8300, a:8300, CURRENT, 503, Server is not a voter",
         ", a:8300, CURRENT, 200, Ready",
-        ", '', CURRENT, 503, No cluster leader"
+        ", , CURRENT, 503, No cluster leader"
     })
     void serverMustBeCurrentVoterAndEveryAgentMustKnowLeader(
             String rpcAddress, String leader, Freshness freshness, int status, String body) {
-        var servers = new KnownServers(leader, List.of("a:8300", "b:8300"), freshness);
+        var servers =
+                new KnownServers(
+                        Optional.ofNullable(leader), List.of("a:8300", "b:8300"), freshness);
 
         ApiResponse response =
                 new ReadinessRoute(servers, Optional.ofNullable(rpcAddress), Optional::empty)
@@ -46,7 +49,9 @@ class ReadinessRouteTest {
     @ParameterizedTest
     @CsvSource({", 503, 'Node is not registered: reserved'", "b:8300, 200, Ready"})
     void reservedNameAffectsOnlyClientAgent(String rpcAddress, int status, String body) {
-        var servers = new KnownServers("a:8300", List.of("a:8300", "b:8300"), Freshness.CURRENT);
+        var servers =
+                new KnownServers(
+                        Optional.of("a:8300"), List.of("a:8300", "b:8300"), Freshness.CURRENT);
 
         ApiResponse response =
                 new ReadinessRoute(

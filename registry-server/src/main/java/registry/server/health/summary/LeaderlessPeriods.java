@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.BackgroundWriter;
@@ -61,7 +62,7 @@ final class LeaderlessPeriods implements AutoCloseable {
     private Duration runAsFollower() {
         // Read the age first. A new leader's age is 0, which would erase the period's start.
         long ageMillis = server.consensus().lastContactMillis();
-        if (!server.consensus().leaderId().equals(server.config().nodeId())) {
+        if (!server.consensus().leaderId().equals(Optional.of(server.config().nodeId()))) {
             updateContact(ageMillis);
         }
         return POLL_INTERVAL;

@@ -99,8 +99,11 @@ final class VoterTracker {
             }
         }
         boolean leaderReachable =
-                !consensus.leaderId().isEmpty()
-                        && !disconnected.contains(consensus.leaderAddress());
+                consensus.leaderId().isPresent()
+                        && consensus
+                                .leaderAddress()
+                                .filter(leader -> disconnected.contains(leader))
+                                .isEmpty();
         return new Servers(isLeader || leaderReachable, voters, unavailable, disconnected);
     }
 
