@@ -374,7 +374,6 @@ final class FuzzIT {
 
     private static void put(AgentProcess agent, String path, String body)
             throws IOException, InterruptedException {
-        var response = agent.send("PUT", path, body.replace('\'', '"'));
-        assertThat(response.status()).as("PUT %s: %s", path, response.text()).isEqualTo(200);
+        agent.put(path, body.replace('\'', '"'));
     }
 }

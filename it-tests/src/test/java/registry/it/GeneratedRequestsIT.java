@@ -53,7 +53,6 @@ import registry.it.HostileRequests.Route;
  */
 final class GeneratedRequestsIT {
     private static final long SEED = Long.getLong("registry.seed", 1);
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int SAMPLE_CONNECTIONS = 7;
     private static final int SOAK_CONNECTIONS = 32;
 
@@ -154,14 +153,8 @@ final class GeneratedRequestsIT {
                 certificates);
         var value = new byte[500_000];
         new Random(SEED).nextBytes(value);
-        put(targets.getFirst(), HostileRequests.LARGE_VALUE, value);
-        sessionsIndex =
-                targets.getFirst()
-                        .agent()
-                        .client()
-                        .get("/v1/session/list", TIMEOUT)
-                        .index()
-                        .orElseThrow();
+        targets.getFirst().agent().put(HostileRequests.LARGE_VALUE, value);
+        sessionsIndex = targets.getFirst().agent().get("/v1/session/list").index().orElseThrow();
         // Load the classes of all routes, so that they do not look like a leak.
         for (Target target : targets) {
             for (Route route : Route.values()) {
@@ -244,7 +237,7 @@ final class GeneratedRequestsIT {
         await(tested + " from " + before)
                 .failFast(() -> assertAlive(agent))
                 .until(() -> JvmFootprint.of(agent), now -> isWithin(now, before, MAX_LEFT));
-        put(target, "/v1/kv/after", new byte[1]);
+        agent.put("/v1/kv/after", new byte[1]);
         assertThat(agent.log()).doesNotContain("[ERROR]");
     }
 
@@ -256,11 +249,6 @@ final class GeneratedRequestsIT {
         return now.heapKib() <= before.heapKib() + growth.heapKib()
                 && now.directKib() <= before.directKib() + growth.directKib()
                 && now.descriptors() <= before.descriptors() + growth.descriptors();
-    }
-
-    private static void put(Target target, String path, byte[] value) throws Exception {
-        RegistryClient.Response response = target.agent().client().put(path, value, TIMEOUT);
-        assertThat(response.status()).as(response::text).isEqualTo(200);
     }
 
     /** Connections that all send the same request and behave in the same way. */

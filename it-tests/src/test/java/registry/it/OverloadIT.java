@@ -77,7 +77,7 @@ final class OverloadIT {
                             "GET /v1/kv/tree/?recurse HTTP/1.1\r\nHost: x\r\n\r\n"
                                     .getBytes(US_ASCII));
             for (int n = 0; n < 10; n++) {
-                put(server, "/v1/kv/other", new byte[1000]);
+                server.put("/v1/kv/other", new byte[1000]);
                 assertThat(client.get("/v1/agent/self").status()).isEqualTo(200);
             }
         }
@@ -92,12 +92,8 @@ final class OverloadIT {
         for (int n = 0; n < KEYS; n++) {
             byte[] value = new byte[400_000];
             values.nextBytes(value);
-            put(client, "/v1/kv/tree/" + n, value);
+            client.put("/v1/kv/tree/" + n, value);
         }
-    }
-
-    private static void put(AgentProcess agent, String path, byte[] value) throws Exception {
-        assertThat(agent.client().put(path, value, WAIT_TIMEOUT).text()).isEqualTo("true");
     }
 
     /**

@@ -150,8 +150,7 @@ final class ReloadIT {
     }
 
     private void put(String path, String body) throws Exception {
-        var response = agent.send("PUT", path, body.replace('\'', '"'));
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        agent.put(path, body.replace('\'', '"'));
     }
 
     /**

@@ -36,11 +36,6 @@ final class SnapshotIT {
 
     @TempDir private Path dir;
 
-    private static void put(AgentProcess agent, String key, byte[] value) throws Exception {
-        assertThat(agent.client().put("/v1/kv/" + key, value, WAIT_TIMEOUT).text())
-                .isEqualTo("true");
-    }
-
     private static byte[] save(AgentProcess agent) throws IOException {
         var out = new ByteArrayOutputStream();
         assertThat(agent.client().download("/v1/snapshot", out).status()).isEqualTo(200);
@@ -55,9 +50,9 @@ final class SnapshotIT {
         var value = new byte[VALUE_BYTES];
         for (int i = 0; i < KEYS; i++) {
             random.nextBytes(value);
-            put(agent, "many/" + i, value);
+            agent.put("/v1/kv/many/" + i, value);
         }
-        put(agent, "which", Long.toString(seed).getBytes(UTF_8));
+        agent.put("/v1/kv/which", Long.toString(seed));
     }
 
     /**
@@ -80,9 +75,9 @@ final class SnapshotIT {
     @Test
     void restoreWakesBlockingQueriesWithHigherIndex() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
-            put(agent, "a", "saved".getBytes(UTF_8));
+            agent.put("/v1/kv/a", "saved");
             Path file = Files.write(dir.resolve("a.snap"), save(agent));
-            put(agent, "a", "later".getBytes(UTF_8));
+            agent.put("/v1/kv/a", "later");
             long index = agent.get("/v1/kv/a").index().orElseThrow();
             CompletableFuture<Response> waiting =
                     getAsync(agent, "/v1/kv/a?wait=30s&index=" + index);
@@ -160,7 +155,7 @@ final class SnapshotIT {
             Files.createSymbolicLink(dir.resolve(name), trap);
         }
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
-            put(agent, "password", "hunter2".getBytes(UTF_8));
+            agent.put("/v1/kv/password", "hunter2");
             for (String format : List.of("registry", "consul")) {
                 assertThat(
                                 agent.cli("snapshot", "save", "-format=" + format, file.toString())

@@ -70,9 +70,9 @@ final class WatchIT {
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
         assertThat(lines(seen).getFirst()).endsWith(" null");
 
-        put("one");
+        agent.put("/v1/kv/watched/key", "one");
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
-        put("two");
+        agent.put("/v1/kv/watched/key", "two");
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(3));
         String last = lines(seen).getLast();
         JsonNode pair = JSON.readTree(last.substring(last.indexOf(' ')));
@@ -99,7 +99,7 @@ final class WatchIT {
                         "-prefix=watched/",
                         script("echo x >>" + seen + "; exit 9").toString());
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
-        put("one");
+        agent.put("/v1/kv/watched/key", "one");
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
         assertThat(watch.isAlive()).isTrue();
     }
@@ -124,10 +124,6 @@ final class WatchIT {
 
     private String log() throws IOException {
         return Files.readString(directory.resolve("log"));
-    }
-
-    private void put(String value) throws Exception {
-        assertThat(agent.send("PUT", "/v1/kv/watched/key", value).status()).isEqualTo(200);
     }
 
     private Path script(String body) throws IOException {

@@ -23,7 +23,6 @@ import registry.it.Node;
  * cleanup.
  */
 final class ClusterIT {
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * A script that counts datagrams until its standard input is closed and no datagram is pending.
@@ -128,8 +127,8 @@ final class ClusterIT {
         try (Cluster cluster = Cluster.of(1).clients(1).onLoopback().start()) {
             assertThat(cluster.hasNetwork()).isFalse();
             cluster.awaitMembers(2);
-            put(cluster.node("c1"), "over the loopback");
-            assertThat(get(cluster.node("s1"))).isEqualTo("over the loopback");
+            cluster.node("c1").put("/v1/kv/it", "over the loopback");
+            assertThat(cluster.node("s1").get("/v1/kv/it?raw").text()).isEqualTo("over the loopback");
             assertThatThrownBy(cluster::heal).isInstanceOf(IllegalStateException.class);
         }
     }
@@ -235,14 +234,5 @@ final class ClusterIT {
         var command = new ArrayList<>(node.commandPrefix());
         command.addAll(List.of("sh", "-c", shellCommand));
         return Launcher.run(command, Map.of(), "");
-    }
-
-    private static void put(Node node, String value) throws Exception {
-        assertThat(node.client().put("/v1/kv/it", value.getBytes(UTF_8), REQUEST_TIMEOUT).text())
-                .isEqualTo("true");
-    }
-
-    private static String get(Node node) throws Exception {
-        return node.client().get("/v1/kv/it?raw", REQUEST_TIMEOUT).text();
     }
 }

@@ -100,12 +100,7 @@ final class DatacenterFaultsIT {
 
     private static Response send(Node from, String method, String path)
             throws IOException, InterruptedException {
-        return send(from, method, path, "x");
-    }
-
-    private static Response send(Node from, String method, String path, String body)
-            throws IOException, InterruptedException {
-        return from.send(method, path, body);
+        return from.send(method, path, "x");
     }
 
     private static void assertAllSucceeded(
@@ -207,18 +202,18 @@ final class DatacenterFaultsIT {
                 {"Datacenter":"%s","Node":"w","Address":"10.0.0.1","Service":{"Service":"web"}}\
                 """;
         String any = "/v1/catalog/service/web?dc=any";
-        send(client, "PUT", "/v1/catalog/register", instance.formatted("dc2"));
+        client.send("PUT", "/v1/catalog/register", instance.formatted("dc2"));
         for (int i = 0; i < 2; i++) {
             assertWithin(
                     "lookup fails over to dc2",
                     5_000,
                     () -> send(client, "GET", any).text().contains("dc2"));
-            send(client, "PUT", "/v1/catalog/register", instance.formatted("dc1"));
+            client.send("PUT", "/v1/catalog/register", instance.formatted("dc1"));
             assertWithin(
                     "lookup fails back to dc1",
                     5_000,
                     () -> send(client, "GET", any).text().contains("dc1"));
-            send(client, "PUT", "/v1/catalog/deregister", "{\"Node\":\"w\"}");
+            client.send("PUT", "/v1/catalog/deregister", "{\"Node\":\"w\"}");
         }
     }
 

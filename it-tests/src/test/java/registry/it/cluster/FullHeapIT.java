@@ -43,9 +43,7 @@ final class FullHeapIT {
             smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             cluster.restart(cluster.nodes());
             RegistryClient client = cluster.node("c1").client();
-            put(
-                    client,
-                    "/v1/agent/service/register",
+            cluster.node("c1").put("/v1/agent/service/register",
                     "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\"}}");
 
             var value = new byte[VALUE_BYTES];
@@ -68,7 +66,7 @@ final class FullHeapIT {
             assertThat(acceptedKeys).hasSizeGreaterThan(20);
 
             // Check updates must still be accepted, so that a dead service does not stay passing.
-            put(client, "/v1/agent/check/fail/service:web", "");
+            cluster.node("c1").put("/v1/agent/check/fail/service:web", "");
             await().until(() ->
                     client.get("/v1/health/checks/web", TIMEOUT).text().contains("critical"));
 
@@ -121,9 +119,7 @@ final class FullHeapIT {
                             Map.of("Status", "passing", "Output", "\u0100" + "a".repeat(5_000)));
             for (String service : accepted) {
                 for (int n = 1; n <= checks.size(); n++) {
-                    put(
-                            agent.client(),
-                            "/v1/agent/check/update/service:" + service + ":" + n,
+                    agent.put("/v1/agent/check/update/service:" + service + ":" + n,
                             update);
                 }
             }
@@ -138,15 +134,11 @@ final class FullHeapIT {
             assertThat(JSON.readTree(agent.get("/v1/agent/services").body()).fieldNames())
                     .toIterable()
                     .containsExactlyInAnyOrderElementsOf(accepted);
-            put(agent.client(), "/v1/agent/check/warn/service:s0:1", "");
+            agent.put("/v1/agent/check/warn/service:s0:1", "");
             await().until(() -> agent.get("/v1/health/checks/s0").text().contains("warning"));
-            put(agent.client(), "/v1/agent/service/maintenance/s0?enable=true", "");
-            put(agent.client(), "/v1/agent/service/deregister/s0", "");
-            put(agent.client(), "/v1/agent/service/register", "{\"Name\": \"new\"}");
+            agent.put("/v1/agent/service/maintenance/s0?enable=true", "");
+            agent.put("/v1/agent/service/deregister/s0", "");
+            agent.put("/v1/agent/service/register", "{\"Name\": \"new\"}");
         }
-    }
-
-    private static void put(RegistryClient client, String path, String body) throws Exception {
-        assertThat(client.put(path, body.getBytes(UTF_8), TIMEOUT).isOk()).isTrue();
     }
 }
