@@ -101,9 +101,10 @@ verify-integration: test-programs build
 	@echo "running the integration tests (about 25 minutes on two cores)"
 	@$(STEP) integration $(INTEGRATION) -Dregistry.excludedGroups=$(LONG),core
 
+# With the default election timeout, a busy host can cause an election. `make soak` uses the default.
 verify-site: test-programs build
 	@echo "running the busy site (about three minutes)"
-	@dev/bench/bench-site.py --short
+	@dev/bench/bench-site.py --short --raft-multiplier 5
 
 # Consul and ntfy come from conda-forge. If one cannot be installed, its tests are skipped.
 test-programs:
@@ -130,6 +131,7 @@ soak: test-programs build ## run the long randomized tests
 	@# The simulations run long enough for the C2 compiler to pay off.
 	@$(MVN) -pl registry-agent -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
 	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
+	@$(if $(T),:,dev/bench/bench-site.py --short)
 	@$(if $(T),:,$(FUZZ))
 
 fuzz: build ## fuzz the decoders with Jazzer; part of soak

@@ -575,10 +575,10 @@ def create_application_token(cluster):
     return token['SecretID']
 
 
-def run_on_new_cluster(name, program, workloads, size):
+def run_on_new_cluster(name, program, workloads, size, raft_multiplier):
     """Runs the workloads in order, prints a row for each, and returns their Run objects by program name and workload."""
     runs = {}
-    with Cluster(program, servers=3, clients=3, secure=True, tls=True) as cluster:
+    with Cluster(program, servers=3, clients=3, secure=True, tls=True, raft_multiplier=raft_multiplier) as cluster:
         token = create_application_token(cluster)
         for workload in workloads:
             run = runs[name, workload] = Run(cluster, token, size)
@@ -597,6 +597,8 @@ def main():
     parser.add_argument('workloads', nargs='*', metavar='WORKLOAD', help=f'{", ".join(WORKLOADS)} (default: all)')
     parser.add_argument('--short', action='store_true',
                         help='run smaller workloads on one cluster, by default only against registry and without real-vault')
+    parser.add_argument('--raft-multiplier', type=int, default=1, metavar='N',
+                        help='the election timeout in seconds; raise it on a busy host (default: 1)')
     arguments = parser.parse_args()
     for workload in arguments.workloads:
         if workload not in WORKLOADS:
@@ -620,7 +622,7 @@ def main():
     print('|---|---|---|' + '---:|' * (len(COLUMNS) - 3), flush=True)
     for group in [workloads] if arguments.short else [[workload] for workload in workloads]:
         for name, program in programs.items():
-            runs |= run_on_new_cluster(name, program, group, size)
+            runs |= run_on_new_cluster(name, program, group, size, arguments.raft_multiplier)
 
     exempt = [workload for (name, workload), run in runs.items() if name == 'Consul' and run.error]
     failed = [workload for (name, workload), run in runs.items()

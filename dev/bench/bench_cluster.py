@@ -220,7 +220,7 @@ class Cluster:
     Leaving the context kills the agents. Their logs are kept after an exception, or if keep_logs is set.
     """
 
-    def __init__(self, program, servers, clients=0, secure=False, tls=False):
+    def __init__(self, program, servers, clients=0, secure=False, tls=False, raft_multiplier=1):
         self.directory = tempfile.mkdtemp(prefix='bench')
         self.reservation, self.network = reserve_network()
         self.keep_logs = False
@@ -230,7 +230,7 @@ class Cluster:
             'retry_join': addresses[:servers],
             'retry_interval': '1s',
             'disable_update_check': True,
-            'performance': {'raft_multiplier': 1},
+            'performance': {'raft_multiplier': raft_multiplier},
             'limits': {'http_max_conns_per_client': 10_000},
         }
         if secure:

@@ -3,6 +3,7 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -30,7 +31,6 @@ import registry.api.HealthCheck;
  */
 @ExtendWith(NodeLogs.class)
 final class DamagedDatabaseIT {
-    private static final Duration TIMEOUT = Duration.ofMinutes(4);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String SERVICE =
@@ -104,8 +104,7 @@ final class DamagedDatabaseIT {
             Files.move(currentFile(server), currentFile(server).resolveSibling("away"));
             int before = server.agent().log().length();
             server.spawn();
-            await().atMost(TIMEOUT)
-                    .until(() ->
+            await().until(() ->
                             server.agent()
                                     .log()
                                     .substring(before)
@@ -120,7 +119,7 @@ final class DamagedDatabaseIT {
             server.spawn();
         }
         for (Node server : servers) {
-            await().atMost(TIMEOUT).until(server.agent()::isReady);
+            await().until(server.agent()::isReady);
             assertThat(text(server, "/v1/kv/before?raw")).isEqualTo("all were damaged");
         }
     }
@@ -163,17 +162,15 @@ final class DamagedDatabaseIT {
             damage.applyTo(victim.agent().dataDir());
             long startNanos = System.nanoTime();
             victim.spawn();
-            await().atMost(TIMEOUT).until(victim.agent()::isReady);
+            await().until(victim.agent()::isReady);
             long readyMillis = (System.nanoTime() - startNanos) / 1_000_000;
             if (victim.isServer()) {
-                await().atMost(TIMEOUT)
-                        .until(() -> text(victim, "/v1/status/peers").split(",").length == 3);
+                await().until(() -> text(victim, "/v1/status/peers").split(",").length == 3);
             }
             System.out.printf(
                     "damaged database: %s on %s: ready after %d ms, %d writes through another server%n",
                     damage, victim, readyMillis, background.acknowledged.get());
-            await().atMost(TIMEOUT)
-                    .untilAsserted(() ->
+            await().untilAsserted(() ->
                             assertThat(load.missing()).as("%s on %s", damage, victim).isEmpty());
             background.assertUnaffected();
             assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
@@ -181,8 +178,7 @@ final class DamagedDatabaseIT {
             if (damage != Damage.MANIFEST_CUT) {
                 // A truncated manifest may still be usable, so the agent does not always repair the
                 // database in that case.
-                await().atMost(TIMEOUT)
-                        .untilAsserted(() ->
+                await().untilAsserted(() ->
                                 assertThat(victim.agent().log())
                                         .contains("replaced damaged database"));
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
@@ -257,11 +253,11 @@ final class DamagedDatabaseIT {
                 agent.client().put("/v1/kv/key" + i, new byte[50_000], REQUEST_TIMEOUT);
             }
             agent.signal("TERM");
-            agent.awaitExit(TIMEOUT);
+            agent.awaitExit(WAIT_TIMEOUT);
             Damage.CURRENT_GONE.applyTo(agent.dataDir());
             for (int start = 0; start < 2; start++) {
                 agent.spawn();
-                assertThat(agent.awaitExit(TIMEOUT)).isEqualTo(1);
+                assertThat(agent.awaitExit(WAIT_TIMEOUT)).isEqualTo(1);
             }
             assertThat(agent.log()).contains("CURRENT\" is missing", "nothing was changed");
             Matcher commands =
@@ -279,8 +275,7 @@ final class DamagedDatabaseIT {
     }
 
     private static void put(Node node, String path, String body) throws Exception {
-        await().atMost(TIMEOUT)
-                .ignoreExceptions()
+        await().ignoreExceptions()
                 .until(() -> node.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT).isOk());
     }
 

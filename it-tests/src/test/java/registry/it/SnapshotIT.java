@@ -6,6 +6,7 @@ import static java.nio.file.attribute.PosixFilePermission.OTHERS_EXECUTE;
 import static java.nio.file.attribute.PosixFilePermission.OTHERS_READ;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
+import static registry.testsupport.Waits.WAKEUP_SECONDS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.ByteArrayOutputStream;
@@ -80,13 +81,13 @@ final class SnapshotIT {
             agent.put("/v1/kv/a", "later");
             long index = agent.get("/v1/kv/a").index().orElseThrow();
             CompletableFuture<Response> waiting =
-                    getAsync(agent, "/v1/kv/a?wait=30s&index=" + index);
+                    getAsync(agent, "/v1/kv/a?wait=10m&index=" + index);
             CompletableFuture<Response> listing =
-                    getAsync(agent, "/v1/catalog/nodes?wait=30s&index=" + index);
+                    getAsync(agent, "/v1/catalog/nodes?wait=10m&index=" + index);
             assertThat(agent.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
-            assertThat(waiting.get(10, TimeUnit.SECONDS).index().orElseThrow())
+            assertThat(waiting.get(WAKEUP_SECONDS, TimeUnit.SECONDS).index().orElseThrow())
                     .isGreaterThan(index);
-            assertThat(listing.get(10, TimeUnit.SECONDS).index().orElseThrow())
+            assertThat(listing.get(WAKEUP_SECONDS, TimeUnit.SECONDS).index().orElseThrow())
                     .isGreaterThan(index);
             assertThat(agent.get("/v1/kv/a?raw").text()).isEqualTo("saved");
         }

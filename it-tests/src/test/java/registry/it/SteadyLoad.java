@@ -1,5 +1,7 @@
 package registry.it;
 
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
+
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -24,7 +26,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * its pooled connection was closed.
  */
 final class SteadyLoad implements AutoCloseable {
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration REQUEST_TIMEOUT = WAKEUP_TIMEOUT;
 
     private final HttpClient http =
             HttpClient.newBuilder()

@@ -2,6 +2,7 @@ package registry.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
@@ -215,7 +216,7 @@ final class ControllerReloadTest extends ControllerFixture {
     private static Socket connect(int port, String name) throws IOException {
         while (true) {
             var client = new Socket(InetAddress.getLoopbackAddress(), port);
-            client.setSoTimeout(15_000);
+            client.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
             if (request(client, "/", "").endsWith(name)) {
                 return client;
             }

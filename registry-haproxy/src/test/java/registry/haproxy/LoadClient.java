@@ -1,5 +1,7 @@
 package registry.haproxy;
 
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -52,8 +54,8 @@ final class LoadClient implements AutoCloseable {
             if (socket == null) {
                 socket = new Socket();
                 socket.connect(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 10_000);
-                socket.setSoTimeout(10_000);
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), port), (int) WAKEUP_TIMEOUT.toMillis());
+                socket.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
             }
             String close = keepAlive ? "" : "Connection: close\r\n";
             socket.getOutputStream()

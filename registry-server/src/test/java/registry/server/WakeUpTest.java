@@ -1,6 +1,7 @@
 package registry.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -173,7 +174,7 @@ class WakeUpTest {
                     .as(
                             "-Dregistry.seed=%d, blocked at %s",
                             seed, all.stream().map(f -> f.lastIndex).distinct().toList())
-                    .succeedsWithin(20, TimeUnit.SECONDS);
+                    .succeedsWithin(WAKEUP_TIMEOUT);
         }
     }
 

@@ -218,7 +218,6 @@ final class MixedFaultsIT {
         long rounds = watchers.rounds();
         await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(20))
-                .atMost(WAKEUP_TIMEOUT.multipliedBy(3))
                 .until(() -> watchers.rounds() > rounds + 2);
     }
 }

@@ -2,6 +2,7 @@ package registry.it.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 
 import java.net.URI;
 import java.time.Duration;
@@ -21,7 +22,6 @@ import registry.test.TestClusterExtension;
  * The blocking queries on that server must wake up, and no index may decrease.
  */
 final class SnapshotInstallIT {
-    private static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(15);
     private static final int VALUE_BYTES = 100_000;
 
     @RegisterExtension
@@ -89,6 +89,6 @@ final class SnapshotInstallIT {
 
     private static void awaitRounds(WatchWorkload watchers) {
         long rounds = watchers.rounds();
-        await().atMost(WAKEUP_TIMEOUT.multipliedBy(3)).until(() -> watchers.rounds() > rounds + 2);
+        await().until(() -> watchers.rounds() > rounds + 2);
     }
 }

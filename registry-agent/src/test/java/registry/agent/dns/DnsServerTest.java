@@ -3,6 +3,7 @@ package registry.agent.dns;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.DataInputStream;
@@ -220,7 +221,7 @@ class DnsServerTest {
                     new DatagramPacket(
                             good, good.length, new InetSocketAddress("127.0.0.1", port)));
             var answer = new DatagramPacket(new byte[512], 512);
-            socket.setSoTimeout(8000);
+            socket.setSoTimeout(WAIT_MILLIS);
             socket.receive(answer);
             assertThat(answer.getData()[0])
                     .as("the first response belongs to the valid query")
@@ -275,7 +276,7 @@ class DnsServerTest {
 
     private static @Nullable Void queryThreeTimes(int port) throws IOException {
         try (var socket = new Socket("127.0.0.1", port)) {
-            socket.setSoTimeout(8000);
+            socket.setSoTimeout(WAIT_MILLIS);
             var out = new DataOutputStream(socket.getOutputStream());
             var in = new DataInputStream(socket.getInputStream());
             for (int i = 0; i < 3; i++) {

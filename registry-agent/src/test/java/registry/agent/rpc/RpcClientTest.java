@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAKEUP_SECONDS;
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
@@ -24,6 +25,7 @@ import java.util.zip.CRC32;
 import java.util.zip.CheckedOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -228,6 +230,18 @@ class RpcClientTest {
 
     @Test
     void retriesBlockingQueryWhenServerDies() throws Exception {
+        retryAfterServerDies();
+    }
+
+    /** The client must notice the closed connection before its read timeout expires. */
+    @Tag("soak")
+    @Test
+    void retriesBlockingQueryWithinFiveSeconds() throws Exception {
+        assertThat(retryAfterServerDies()).isLessThan(Duration.ofSeconds(5));
+    }
+
+    /** Returns the time until the query reached the second server. */
+    private Duration retryAfterServerDies() throws Exception {
         var s1 = new FakeServer("s1");
         var s2 = new FakeServer("s2");
         s1.leader = s1.address;
@@ -240,9 +254,10 @@ class RpcClientTest {
         long killed = System.nanoTime();
         s1.close();
         awaitWakeUp().pollInterval(Duration.ofMillis(5)).until(() -> s2.held.size() == 1);
-        assertThat(Duration.ofNanos(System.nanoTime() - killed)).isLessThan(Duration.ofSeconds(5));
+        Duration elapsed = Duration.ofNanos(System.nanoTime() - killed);
         completeQuery(s2, response);
         assertThat(respondingServer(response)).isEqualTo("s2");
+        return elapsed;
     }
 
     @Test
@@ -399,6 +414,16 @@ class RpcClientTest {
 
     @Test
     void movesPendingRequestsFromUnresponsiveServer() throws Exception {
+        assertPendingRequestsMoveWithin(WAKEUP_TIMEOUT);
+    }
+
+    @Tag("soak")
+    @Test
+    void movesPendingRequestsWithinEightSeconds() throws Exception {
+        assertPendingRequestsMoveWithin(Duration.ofSeconds(8));
+    }
+
+    private void assertPendingRequestsMoveWithin(Duration deadline) throws Exception {
         var s2 = new FakeServer("s2");
         s2.leader = frozen("s1");
         RpcClient client = client();
@@ -408,8 +433,8 @@ class RpcClientTest {
         s2.leader = s2.address;
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
-                .isLessThan(Duration.ofSeconds(8));
-        await().atMost(Duration.ofSeconds(8)).until(() -> s2.held.size() == 1);
+                .isLessThan(deadline);
+        await().atMost(deadline).until(() -> s2.held.size() == 1);
         completeQuery(s2, response);
         assertThat(respondingServer(response)).isEqualTo("s2");
     }

@@ -3,6 +3,7 @@ package registry.common.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 
 import com.sun.net.httpserver.HttpServer;
 import java.io.ByteArrayOutputStream;
@@ -21,7 +22,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.ThrowingConsumer;
 
 final class RegistryClientTest {
-    private static final Duration TIMEOUT = Duration.ofSeconds(5);
     private static final String RESPONSE = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\none";
 
     /**
@@ -36,9 +36,9 @@ final class RegistryClientTest {
                                 URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
             var requests = new AtomicInteger();
             Thread.ofVirtual().start(() -> closeWithoutResponding(server, requests));
-            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), TIMEOUT))
+            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), WAKEUP_TIMEOUT))
                     .isInstanceOf(IOException.class);
-            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", new byte[0], TIMEOUT))
+            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT))
                     .isInstanceOf(IOException.class);
             assertThat(requests).hasValue(2);
         }
@@ -54,12 +54,12 @@ final class RegistryClientTest {
             try (var client = new RegistryClient(agent, null);
                     var maliciousClient = new RegistryClient(agent, "a\r\nX: b")) {
                 for (String path : List.of("/a\r\nX: b", "/a\nX: b", "/a HTTP/1.1", "/a\u0000")) {
-                    assertThatThrownBy(() -> client.get(path, TIMEOUT))
+                    assertThatThrownBy(() -> client.get(path, WAKEUP_TIMEOUT))
                             .isInstanceOf(ProtocolException.class);
                 }
-                assertThatThrownBy(() -> client.send("GET /a\r\n", "/", new byte[0], TIMEOUT))
+                assertThatThrownBy(() -> client.send("GET /a\r\n", "/", new byte[0], WAKEUP_TIMEOUT))
                         .hasMessage("net/http: invalid method \"GET /a??\"");
-                assertThatThrownBy(() -> maliciousClient.get("/", TIMEOUT))
+                assertThatThrownBy(() -> maliciousClient.get("/", WAKEUP_TIMEOUT))
                         .hasMessage("net/http: invalid header field value for \"X-Consul-Token\"");
             }
             assertThat(requests).hasValue(0);
@@ -78,7 +78,7 @@ final class RegistryClientTest {
                                 URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
             Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server));
             for (int n = 0; n < 3; n++) {
-                assertThat(client.get("/v1/kv/a", TIMEOUT).text()).isEqualTo("one");
+                assertThat(client.get("/v1/kv/a", WAKEUP_TIMEOUT).text()).isEqualTo("one");
             }
         }
     }
@@ -116,13 +116,13 @@ final class RegistryClientTest {
 
     @Test
     void doesNotRetryDeleteWhenPooledConnectionFails() throws Exception {
-        assertNotRetried(client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], TIMEOUT));
+        assertNotRetried(client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT));
     }
 
     @Test
     void doesNotRetryReadAfterStreamingPartOfResponse() throws Exception {
         var sink = new ByteArrayOutputStream();
-        assertNotRetried(client -> client.send("GET", "/v1/kv/a", new byte[0], TIMEOUT, sink));
+        assertNotRetried(client -> client.send("GET", "/v1/kv/a", new byte[0], WAKEUP_TIMEOUT, sink));
         assertThat(sink.toString(UTF_8)).isEqualTo("on");
     }
 
@@ -149,7 +149,7 @@ final class RegistryClientTest {
         try (var client =
                 new RegistryClient(
                         URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
-            client.get("/v1/kv/a", TIMEOUT);
+            client.get("/v1/kv/a", WAKEUP_TIMEOUT);
             assertThatThrownBy(() -> request.accept(client)).isInstanceOf(IOException.class);
             assertThat(requests).hasValue(2);
         } finally {
@@ -191,7 +191,7 @@ final class RegistryClientTest {
         try (var client =
                 new RegistryClient(
                         URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
-            RegistryClient.Response response = client.put("/v1/acl", "me".getBytes(UTF_8), TIMEOUT);
+            RegistryClient.Response response = client.put("/v1/acl", "me".getBytes(UTF_8), WAKEUP_TIMEOUT);
             assertThat(response.status()).isEqualTo(401);
             assertThat(response.text()).isEqualTo("no: me");
         } finally {

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -87,8 +89,8 @@ class TransportKeysTest {
         PeerDialer peer = transport(client).dial("", echo(), () -> at, 100);
         await().until(() -> peer.connection() != null);
         byte[] body = new byte[1_000_000];
-        assertThat(Objects.requireNonNull(peer.connection()).call((byte) 1, body, 10_000, 0))
-                .succeedsWithin(Duration.ofSeconds(10))
+        assertThat(Objects.requireNonNull(peer.connection()).call((byte) 1, body, WAIT_MILLIS, 0))
+                .succeedsWithin(WAIT_TIMEOUT)
                 .isEqualTo(body);
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.DataInputStream;
@@ -571,7 +572,7 @@ class TransportTest {
             try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
                 socket.getOutputStream()
                         .write(new PeerHandshake(ECHO, "c1", "client", "server", 0).bytes());
-                socket.setSoTimeout(5000);
+                socket.setSoTimeout(WAIT_MILLIS);
                 assertThat(PeerHandshake.read(new DataInputStream(socket.getInputStream())).from())
                         .isEqualTo("server");
             }

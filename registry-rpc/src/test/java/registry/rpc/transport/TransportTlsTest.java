@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
+import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -126,7 +128,7 @@ class TransportTlsTest {
         for (int size : new int[] {0, 200, 100_000, 1_000_000}) {
             byte[] body = new byte[size];
             new Random(size).nextBytes(body);
-            assertThat(peerConnection.call((byte) 1, body, 10_000, 0).get(10, SECONDS))
+            assertThat(peerConnection.call((byte) 1, body, WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                     .isEqualTo(body);
         }
     }

@@ -175,11 +175,29 @@ final class AclReplicatorTest {
         JsonNode created = createToken(secondary, ROOT, "app", false);
         assertThat(mayRead(created.path("SecretID").asText())).isTrue();
         deleteToken(primary, created);
-        // The deletion must wake the replicator's blocking query, which expires after 15 seconds.
-        await().atMost(Duration.ofSeconds(10))
-                .until(() -> !mayRead(created.path("SecretID").asText()));
+        await().until(() -> !mayRead(created.path("SecretID").asText()));
         assertThatThrownBy(() -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of()))
                 .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
+    }
+
+    /**
+     * The replicator's blocking query expires after 15 seconds, so only a wakeup can meet the
+     * deadline. If a busy host misses the deadline, the scenario is repeated.
+     */
+    @Test
+    void deletionWakesReplication() {
+        createPolicy(primary, ROOT, "app", RULES);
+        startReplication();
+        await().untilAsserted(() -> {
+            JsonNode token = createToken(primary, ROOT, "app", false);
+            long createdNanos = System.nanoTime();
+            String secret = token.path("SecretID").asText();
+            await().until(() -> mayRead(secret));
+            deleteToken(primary, token);
+            await().until(() -> !mayRead(secret));
+            assertThat(Duration.ofNanos(System.nanoTime() - createdNanos))
+                    .isLessThan(Duration.ofSeconds(10));
+        });
     }
 
     @Test

@@ -3,6 +3,7 @@ package registry.server.preparedquery;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.time.Duration;
 import java.util.Collections;
@@ -120,7 +121,7 @@ class QueryTemplateTest {
                 QueryTemplate.compile(
                         query("", ",\"Regexp\":\"^(a|a?)+$\"", "\"Service\":\"${match(0)}.\""));
         Assertions.assertTimeoutPreemptively(
-                Duration.ofSeconds(5),
+                WAIT_TIMEOUT,
                 () ->
                         assertThat(queryTemplate.render("a".repeat(254) + "b").service().service())
                                 .isEqualTo("."));

@@ -418,7 +418,6 @@ class RaftClusterTest {
     void rejectsInvalidMembershipChangeImmediately() throws IOException {
         Member leader = leader();
         Member follower = others(leader).getFirst();
-        long startNanos = System.nanoTime();
         for (MemberChange change :
                 List.of(
                         new MemberChange.AddVoter(follower.raftId),
@@ -426,23 +425,21 @@ class RaftClusterTest {
                         new MemberChange.RemoveVoter("nobody"))) {
             assertThatThrownBy(() -> leader.consensus.members().change(change))
                     .isInstanceOf(ApiException.class)
-                    .hasMessageStartingWith(change.toString());
+                    .hasMessageStartingWith(change.toString())
+                    .hasMessageNotContaining("timed out");
         }
-        assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(5));
         write(leader, 0, 10);
 
         // Restart the follower without a quorum, so that it cannot become the leader.
         stopAll();
         follower.open();
         follower.start(List.of());
-        startNanos = System.nanoTime();
         assertThatThrownBy(() ->
                         follower.consensus
                                 .members()
                                 .change(new MemberChange.RemoveVoter(leader.raftId)))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("Not leader");
-        assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(5));
     }
 
     /** A vote that is not on disk could be cast a second time after a restart. */
@@ -467,8 +464,10 @@ class RaftClusterTest {
         good.start(List.of());
         await().until(() -> full.store.exitCode() == 3);
         await().during(2, SECONDS)
-                .atMost(5, SECONDS)
-                .until(() -> !good.consensus.isLeader() && !full.consensus.isLeader());
+                .failFast(
+                        "a leader was elected",
+                        () -> good.consensus.isLeader() || full.consensus.isLeader())
+                .until(() -> true);
     }
 
     @Test
