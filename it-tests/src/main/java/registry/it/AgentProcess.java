@@ -269,7 +269,6 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
             Awaitility.await()
                     .pollInSameThread()
                     .pollDelay(Duration.ZERO)
-                    .pollInterval(Duration.ofMillis(50))
                     .atMost(READY_TIMEOUT)
                     .failFast("the agent exited", () -> !isAlive())
                     .until(this::isReady);

@@ -390,7 +390,6 @@ public final class Cluster implements AutoCloseable {
     public Node awaitLeader() {
         return Awaitility.await()
                 .pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(20))
                 .atMost(READY_TIMEOUT)
                 .until(this::leader, Optional::isPresent)
                 .orElseThrow();
@@ -400,7 +399,6 @@ public final class Cluster implements AutoCloseable {
     public void awaitMembers(int alive) {
         Awaitility.await()
                 .pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(50))
                 .atMost(READY_TIMEOUT)
                 .until(() -> allReportAliveMembers(alive));
     }

@@ -109,6 +109,7 @@ public final class Sandbox implements AutoCloseable {
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
         Launcher.removeConsulVariables(builder);
+        Launcher.addJavaOptions(builder);
         return builder.start();
     }
 

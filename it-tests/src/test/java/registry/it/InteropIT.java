@@ -31,6 +31,7 @@ final class InteropIT {
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
         builder.environment().put("INTEROP_OVER", "acl");
+        Launcher.addJavaOptions(builder);
         Process run = builder.start();
         try {
             assertThat(run.waitFor(5, MINUTES)).as("script exited").isTrue();

@@ -28,7 +28,7 @@ final class RollingUpgradeIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(15);
 
     /** The delay between writes, which leaves CPU time for starting agents. */
-    private static final Duration WRITE_INTERVAL = Duration.ofMillis(20);
+    private static final Duration WRITE_INTERVAL = Duration.ofMillis(50);
 
     private static final Path PREVIOUS_RELEASE =
             Launcher.home().resolveSibling("earlier/bin/registry");

@@ -31,7 +31,8 @@ public final class TestCertificate {
         Path store = bundleFile.resolveSibling("store.p12");
         String command =
                 System.getProperty("java.home")
-                        + "/bin/keytool -genkeypair -alias a -keyalg EC -storetype PKCS12 -storepass secret"
+                        + "/bin/keytool -J-XX:TieredStopAtLevel=1"
+                        + " -genkeypair -alias a -keyalg EC -storetype PKCS12 -storepass secret"
                         + " -dname CN=localhost -ext san=dns:localhost -validity "
                         + validityDays
                         + " -keystore "

@@ -506,7 +506,7 @@ final class Nemesis {
     private void awaitRecovery(Fault faultType, List<Node> victims) {
         Awaitility.await("recovery from " + faultType + " " + victims)
                 .pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(50))
+                .pollInterval(Duration.ofMillis(250))
                 .untilAsserted(() -> {
                     if (faultType == Fault.FULL_DISK) {
                         restartExitedAgents();

@@ -36,7 +36,6 @@ final class ReconciliationIT {
     private static long millisUntil(Duration timeout, ThrowingRunnable assertion) {
         long startNanos = System.nanoTime();
         await().pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(10))
                 .atMost(timeout)
                 .ignoreExceptions()
                 .untilAsserted(assertion);

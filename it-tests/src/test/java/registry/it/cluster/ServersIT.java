@@ -204,8 +204,7 @@ final class ServersIT {
     }
 
     private static void awaitVoters(List<Node> nodes) {
-        await().pollInterval(Duration.ofMillis(20))
-                .untilAsserted(() ->
+        await().untilAsserted(() ->
                         assertThat(nodes)
                                 .allSatisfy(node ->
                                         assertThat(voters(node)).isEqualTo(addresses(nodes))));
@@ -287,7 +286,6 @@ final class ServersIT {
     private static void awaitWrite(List<Node> nodes) {
         await().pollInSameThread()
                 .pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(10))
                 .until(() -> nodes.stream().anyMatch(ServersIT::tryWrite));
     }
 
