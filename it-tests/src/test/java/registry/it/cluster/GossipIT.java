@@ -214,7 +214,7 @@ final class GossipIT {
             for (Node other : others) {
                 assertThat(reportedStatus(other, "c2")).isEqualTo(MembershipObservations.FAILED);
             }
-            LockSupport.parkNanos(20_000_000);
+            LockSupport.parkNanos(100_000_000);
         }
         awaitHealth(cluster.node("s1"), victim, "critical");
         victim.kill();

@@ -34,6 +34,8 @@ final class MembershipObservations {
      */
     private static final Duration POLL_INTERVAL_PER_OBSERVER = Duration.ofMillis(5);
 
+    private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(100);
+
     private static final Pattern FAILED_OR_LEFT_PATTERN =
             Pattern.compile("gossip member (?:failed|left): node=(\\S+)");
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -78,7 +80,7 @@ final class MembershipObservations {
             Collection<Node> observers, String name, int status, long sinceNanos)
             throws InterruptedException {
         Map<Node, Long> seen = new ConcurrentHashMap<>();
-        long pollIntervalNanos = POLL_INTERVAL_PER_OBSERVER.toNanos() * observers.size();
+        long pollIntervalNanos = Math.max(MIN_POLL_INTERVAL.toNanos(), POLL_INTERVAL_PER_OBSERVER.toNanos() * observers.size());
         List<Thread> pollers =
                 observers.stream()
                         .map(observer ->
