@@ -20,10 +20,10 @@ import registry.it.Node;
 /**
  * Observes how nodes see each other's gossip status, through the members API and the agents' logs.
  */
-final class MembershipObservations {
-    static final int ALIVE = 1;
-    static final int LEFT = 3;
-    static final int FAILED = 4;
+public final class MembershipObservations {
+    public static final int ALIVE = 1;
+    public static final int LEFT = 3;
+    public static final int FAILED = 4;
 
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
@@ -43,7 +43,7 @@ final class MembershipObservations {
     private final Cluster cluster;
     private final Map<Node, Integer> logOffsets = new ConcurrentHashMap<>();
 
-    MembershipObservations(Cluster cluster) {
+    public MembershipObservations(Cluster cluster) {
         this.cluster = cluster;
         skipExistingLogs();
     }
@@ -52,7 +52,7 @@ final class MembershipObservations {
      * Returns the status of member {@code name} as seen by {@code observer}. Returns 0 if the
      * observer does not know the member, and -1 if the request fails.
      */
-    static int statusOf(Node observer, String name) {
+    public static int statusOf(Node observer, String name) {
         try {
             for (JsonNode member :
                     JSON.readTree(
@@ -76,7 +76,7 @@ final class MembershipObservations {
      * @param sinceNanos the start time, from {@link System#nanoTime}
      * @return the time from {@code sinceNanos} until the last observer reported the status
      */
-    static Duration awaitStatus(
+    public static Duration awaitStatus(
             Collection<Node> observers, String name, int status, long sinceNanos)
             throws InterruptedException {
         Map<Node, Long> seen = new ConcurrentHashMap<>();
@@ -112,7 +112,7 @@ final class MembershipObservations {
      * Returns how often each member was logged as failed or left, by name. Only log lines written
      * since the previous call, or since this object was created, are counted.
      */
-    Map<String, Integer> failedOrLeftMembers() {
+    public Map<String, Integer> failedOrLeftMembers() {
         Map<String, Integer> counts = new TreeMap<>();
         for (Node node : cluster.nodes()) {
             String log = node.agent().log();

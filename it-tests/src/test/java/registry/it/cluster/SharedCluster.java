@@ -9,9 +9,9 @@ import registry.it.Node;
  * JVM. A test may kill, freeze and partition nodes. It must use unique names for the services and
  * keys that it writes.
  */
-final class SharedCluster {
+public final class SharedCluster {
     /** The gossip encryption key. */
-    static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    public static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
     private static final int SIZE = 5;
 
@@ -23,7 +23,7 @@ final class SharedCluster {
      * Returns the cluster, which is started on the first call. Removes network faults, resumes
      * paused nodes and restarts stopped ones. Blocks until all nodes are ready and see each other.
      */
-    static synchronized Cluster healthy() {
+    public static synchronized Cluster healthy() {
         Cluster shared = cluster;
         if (shared == null) {
             shared = Cluster.of(3).clients(2).with("encrypt", KEY).start();

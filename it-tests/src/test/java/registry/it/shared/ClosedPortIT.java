@@ -1,4 +1,4 @@
-package registry.it.cluster;
+package registry.it.shared;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -19,6 +19,7 @@ import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
+import registry.it.cluster.SharedCluster;
 
 /**
  * Tests how the cluster behaves when a firewall blocks connections to the server RPC port (8300).

@@ -1,4 +1,4 @@
-package registry.it.cluster;
+package registry.it.shared;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -14,6 +14,7 @@ import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
+import registry.it.cluster.SharedCluster;
 
 /**
  * Tests how a client agent interacts with other agents. {@link registry.it.RandomCallsIT} compares

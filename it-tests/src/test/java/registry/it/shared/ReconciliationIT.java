@@ -1,4 +1,4 @@
-package registry.it.cluster;
+package registry.it.shared;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -15,6 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
+import registry.it.cluster.SharedCluster;
 
 /**
  * Verifies that anti-entropy keeps the agents' registrations in the catalog. {@link GossipIT} tests

@@ -1,4 +1,4 @@
-package registry.it.cluster;
+package registry.it.shared;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -23,10 +23,12 @@ import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
+import registry.it.cluster.MembershipObservations;
+import registry.it.cluster.SharedCluster;
 
 /**
  * Tests membership and failure detection with encrypted gossip, as seen by every node and in the
- * catalog. {@link GossipSoakIT} has the long-running variants. {@link MixedFaultsIT} checks for
+ * catalog. {@code GossipSoakIT} has the long-running variants. {@code MixedFaultsIT} checks for
  * false failures during other faults, such as packet loss.
  */
 @ExtendWith(NodeLogs.class)

@@ -1,4 +1,4 @@
-package registry.it.cluster;
+package registry.it.shared;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Node;
+import registry.it.cluster.SharedCluster;
 
 /**
  * Kills the leader, freezes it, and partitions it from one client agent. Meanwhile, the client
