@@ -105,11 +105,11 @@ final class DamagedDatabaseIT {
             int before = server.agent().log().length();
             server.spawn();
             await().until(() ->
-                            server.agent()
-                                    .log()
-                                    .substring(before)
-                                    .contains(
-                                            "waiting for a leader before replacing the damaged database"));
+                    server.agent()
+                            .log()
+                            .substring(before)
+                            .contains(
+                                    "waiting for a leader before replacing the damaged database"));
         }
         cluster.kill(servers);
         for (Node server : servers.subList(0, 2)) {
@@ -171,7 +171,7 @@ final class DamagedDatabaseIT {
                     "damaged database: %s on %s: ready after %d ms, %d writes through another server%n",
                     damage, victim, readyMillis, background.acknowledged.get());
             await().untilAsserted(() ->
-                            assertThat(load.missing()).as("%s on %s", damage, victim).isEmpty());
+                    assertThat(load.missing()).as("%s on %s", damage, victim).isEmpty());
             background.assertUnaffected();
             assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
                     .isEqualTo("critical");
@@ -179,8 +179,7 @@ final class DamagedDatabaseIT {
                 // A truncated manifest may still be usable, so the agent does not always repair the
                 // database in that case.
                 await().untilAsserted(() ->
-                                assertThat(victim.agent().log())
-                                        .contains("replaced damaged database"));
+                        assertThat(victim.agent().log()).contains("replaced damaged database"));
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }
         }

@@ -35,7 +35,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import registry.common.client.RegistryClient;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 import registry.it.HostileRequests.Framing;

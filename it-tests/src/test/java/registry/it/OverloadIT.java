@@ -3,7 +3,6 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
-import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.io.OutputStream;

@@ -54,7 +54,8 @@ final class LoadClient implements AutoCloseable {
             if (socket == null) {
                 socket = new Socket();
                 socket.connect(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), port), (int) WAKEUP_TIMEOUT.toMillis());
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
+                        (int) WAKEUP_TIMEOUT.toMillis());
                 socket.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
             }
             String close = keepAlive ? "" : "Connection: close\r\n";

@@ -128,7 +128,8 @@ final class ClusterIT {
             assertThat(cluster.hasNetwork()).isFalse();
             cluster.awaitMembers(2);
             cluster.node("c1").put("/v1/kv/it", "over the loopback");
-            assertThat(cluster.node("s1").get("/v1/kv/it?raw").text()).isEqualTo("over the loopback");
+            assertThat(cluster.node("s1").get("/v1/kv/it?raw").text())
+                    .isEqualTo("over the loopback");
             assertThatThrownBy(cluster::heal).isInstanceOf(IllegalStateException.class);
         }
     }

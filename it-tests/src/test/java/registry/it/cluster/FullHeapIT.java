@@ -1,6 +1,5 @@
 package registry.it.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -43,8 +42,10 @@ final class FullHeapIT {
             smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             cluster.restart(cluster.nodes());
             RegistryClient client = cluster.node("c1").client();
-            cluster.node("c1").put("/v1/agent/service/register",
-                    "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\"}}");
+            cluster.node("c1")
+                    .put(
+                            "/v1/agent/service/register",
+                            "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\"}}");
 
             var value = new byte[VALUE_BYTES];
             new Random(1).nextBytes(value);
@@ -119,8 +120,7 @@ final class FullHeapIT {
                             Map.of("Status", "passing", "Output", "\u0100" + "a".repeat(5_000)));
             for (String service : accepted) {
                 for (int n = 1; n <= checks.size(); n++) {
-                    agent.put("/v1/agent/check/update/service:" + service + ":" + n,
-                            update);
+                    agent.put("/v1/agent/check/update/service:" + service + ":" + n, update);
                 }
             }
             var results = JSON.readTree(agent.get("/v1/agent/checks").body());

@@ -80,7 +80,10 @@ public final class MembershipObservations {
             Collection<Node> observers, String name, int status, long sinceNanos)
             throws InterruptedException {
         Map<Node, Long> seen = new ConcurrentHashMap<>();
-        long pollIntervalNanos = Math.max(MIN_POLL_INTERVAL.toNanos(), POLL_INTERVAL_PER_OBSERVER.toNanos() * observers.size());
+        long pollIntervalNanos =
+                Math.max(
+                        MIN_POLL_INTERVAL.toNanos(),
+                        POLL_INTERVAL_PER_OBSERVER.toNanos() * observers.size());
         List<Thread> pollers =
                 observers.stream()
                         .map(observer ->

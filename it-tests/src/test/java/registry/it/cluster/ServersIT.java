@@ -205,9 +205,8 @@ final class ServersIT {
 
     private static void awaitVoters(List<Node> nodes) {
         await().untilAsserted(() ->
-                        assertThat(nodes)
-                                .allSatisfy(node ->
-                                        assertThat(voters(node)).isEqualTo(addresses(nodes))));
+                assertThat(nodes)
+                        .allSatisfy(node -> assertThat(voters(node)).isEqualTo(addresses(nodes))));
     }
 
     /**

@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 
 import java.net.URI;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -432,8 +432,7 @@ class RpcClientTest {
         long startNanos = System.nanoTime();
         s2.leader = s2.address;
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
-        assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
-                .isLessThan(deadline);
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(deadline);
         await().atMost(deadline).until(() -> s2.held.size() == 1);
         completeQuery(s2, response);
         assertThat(respondingServer(response)).isEqualTo("s2");

@@ -36,7 +36,8 @@ final class RegistryClientTest {
                                 URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
             var requests = new AtomicInteger();
             Thread.ofVirtual().start(() -> closeWithoutResponding(server, requests));
-            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), WAKEUP_TIMEOUT))
+            assertThatThrownBy(
+                            () -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), WAKEUP_TIMEOUT))
                     .isInstanceOf(IOException.class);
             assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT))
                     .isInstanceOf(IOException.class);
@@ -57,7 +58,8 @@ final class RegistryClientTest {
                     assertThatThrownBy(() -> client.get(path, WAKEUP_TIMEOUT))
                             .isInstanceOf(ProtocolException.class);
                 }
-                assertThatThrownBy(() -> client.send("GET /a\r\n", "/", new byte[0], WAKEUP_TIMEOUT))
+                assertThatThrownBy(
+                                () -> client.send("GET /a\r\n", "/", new byte[0], WAKEUP_TIMEOUT))
                         .hasMessage("net/http: invalid method \"GET /a??\"");
                 assertThatThrownBy(() -> maliciousClient.get("/", WAKEUP_TIMEOUT))
                         .hasMessage("net/http: invalid header field value for \"X-Consul-Token\"");
@@ -116,13 +118,15 @@ final class RegistryClientTest {
 
     @Test
     void doesNotRetryDeleteWhenPooledConnectionFails() throws Exception {
-        assertNotRetried(client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT));
+        assertNotRetried(
+                client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT));
     }
 
     @Test
     void doesNotRetryReadAfterStreamingPartOfResponse() throws Exception {
         var sink = new ByteArrayOutputStream();
-        assertNotRetried(client -> client.send("GET", "/v1/kv/a", new byte[0], WAKEUP_TIMEOUT, sink));
+        assertNotRetried(
+                client -> client.send("GET", "/v1/kv/a", new byte[0], WAKEUP_TIMEOUT, sink));
         assertThat(sink.toString(UTF_8)).isEqualTo("on");
     }
 
@@ -191,7 +195,8 @@ final class RegistryClientTest {
         try (var client =
                 new RegistryClient(
                         URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
-            RegistryClient.Response response = client.put("/v1/acl", "me".getBytes(UTF_8), WAKEUP_TIMEOUT);
+            RegistryClient.Response response =
+                    client.put("/v1/acl", "me".getBytes(UTF_8), WAKEUP_TIMEOUT);
             assertThat(response.status()).isEqualTo(401);
             assertThat(response.text()).isEqualTo("no: me");
         } finally {

@@ -128,7 +128,10 @@ class TransportTlsTest {
         for (int size : new int[] {0, 200, 100_000, 1_000_000}) {
             byte[] body = new byte[size];
             new Random(size).nextBytes(body);
-            assertThat(peerConnection.call((byte) 1, body, WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
+            assertThat(
+                            peerConnection
+                                    .call((byte) 1, body, WAIT_MILLIS, 0)
+                                    .get(WAIT_SECONDS, SECONDS))
                     .isEqualTo(body);
         }
     }
