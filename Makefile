@@ -33,7 +33,8 @@ NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=w
 STEP := python3 dev/test/test-step.py
 # The tags of the tests that gate no change. docs/internals/testing.md describes all tags.
 LONG := soak,bench
-# The agents of a test exit before the C2 compiler pays off. The busy site and `make soak` run the agents with it.
+# The agents of a test exit before the C2 compiler pays off. `make soak` and the busy site use it, because TLS is several
+# times slower without it.
 QUICK_AGENTS := -Dregistry.javaOptions=-XX:TieredStopAtLevel=1
 INTEGRATION = $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(QUICK_AGENTS)
 ONLY := $(if $(M),-pl $(M) -am)

@@ -96,13 +96,14 @@
            ArrayRecordComponent         records carry values and messages as byte[], which avoids copies
            CanonicalDuration            durations keep the unit of the documentation, such as 72 hours
            EnumOrdinal                  wire formats and Consul's file formats number their constants by position
+           FloggerArgumentToString      Flogger is not a dependency, and loading this check slows down every compilation
            InlineFormatString           a name makes a long template easier to read
            LongDoubleConversion         metrics are doubles, and need no more than 53 bits
            StaticAssignmentOfThrowable  exceptions that serve as signals are created once
            StringSplitter               recommends Guava, which is not a dependency
            ThreadPriorityCheck          virtual threads are not preempted, so long computations must yield
            UndefinedEquals              collections of pending futures rely on identity -->
-    <error-prone>-Xplugin:ErrorProne -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:AddressSelection:OFF -Xep:AnnotateFormatMethod:OFF -Xep:ArrayRecordComponent:OFF -Xep:CanonicalDuration:OFF -Xep:EnumOrdinal:OFF -Xep:InlineFormatString:OFF -Xep:LongDoubleConversion:OFF -Xep:StaticAssignmentOfThrowable:OFF -Xep:StringSplitter:OFF -Xep:ThreadPriorityCheck:OFF -Xep:UndefinedEquals:OFF</error-prone>
+    <error-prone>-Xplugin:ErrorProne -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:AddressSelection:OFF -Xep:AnnotateFormatMethod:OFF -Xep:ArrayRecordComponent:OFF -Xep:CanonicalDuration:OFF -Xep:EnumOrdinal:OFF -Xep:FloggerArgumentToString:OFF -Xep:InlineFormatString:OFF -Xep:LongDoubleConversion:OFF -Xep:StaticAssignmentOfThrowable:OFF -Xep:StringSplitter:OFF -Xep:ThreadPriorityCheck:OFF -Xep:UndefinedEquals:OFF</error-prone>
   </properties>
 
   <dependencyManagement>
@@ -463,11 +464,11 @@
           <version>3.11.0</version>
           <configuration>
             <java>
+              <!-- This step also removes unused imports. -->
               <googleJavaFormat>
                 <version>${google-java-format.version}</version>
                 <style>AOSP</style>
               </googleJavaFormat>
-              <removeUnusedImports/>
             </java>
           </configuration>
         </plugin>
