@@ -47,6 +47,9 @@ final class HttpFloodIT {
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final String HEADERS = " HTTP/1.1\r\nHost: localhost\r\n";
 
+    /** A query that waits. Without {@code stale}, a future index would end it after two seconds. */
+    private static final String NEVER = "?stale&index=99999999";
+
     private static AgentProcess server;
     private static AgentProcess client;
 
@@ -104,13 +107,13 @@ final class HttpFloodIT {
                                 request("PUT /v1/kv/x", "Content-Length: 400000")
                                         + "x".repeat(300_000),
                                 ""),
-                        new Flood(
-                                "waits", 2_500, get("/v1/catalog/nodes?stale&index=99999999"), ""),
+                        new Flood("waits", 2_500, get("/v1/catalog/nodes" + NEVER), ""),
                         new Flood(
                                 "large-waits",
                                 1_500,
                                 get(
-                                        "/v1/catalog/service/x?stale&index=99999999"
+                                        "/v1/catalog/service/x"
+                                                + NEVER
                                                 + ("&tag=" + "t".repeat(100)).repeat(100)),
                                 ""),
                         new Flood(
@@ -128,7 +131,9 @@ final class HttpFloodIT {
                                 "waiting-filters",
                                 500,
                                 get(
-                                        "/v1/catalog/nodes?stale&index=99999999&filter="
+                                        "/v1/catalog/nodes"
+                                                + NEVER
+                                                + "&filter="
                                                 + URLEncoder.encode(filter, ISO_8859_1)),
                                 ""),
                         new Flood("denied", 1_000, denied),

@@ -34,6 +34,8 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
     private static final int KIB = 1 << 10;
     private static final int MIB = 1 << 20;
     private static final String HEADERS = " HTTP/1.1\r\nHost: localhost\r\n";
+
+    /** A query that waits. Without {@code stale}, a future index would end it after two seconds. */
     private static final String NEVER = "stale&index=999999999&wait=10m";
 
     private static final byte QUERY = 0;
