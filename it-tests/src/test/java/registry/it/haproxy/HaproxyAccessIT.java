@@ -66,7 +66,7 @@ final class HaproxyAccessIT {
             }
 
             // The log says which node the token needs, and adding it is enough.
-            assertThat(site.logs())
+            assertThat(site.controllerLog())
                     .contains(
                             "'%s' lacks permission 'session:write' on \"%s\""
                                     .formatted(ACCESSOR_ID, NODE),
@@ -83,7 +83,7 @@ final class HaproxyAccessIT {
             String reports = "/v1/kv/registry-haproxy/" + NODE + "/?keys";
             await().until(() -> agent.client().get(reports, Duration.ofSeconds(10)).isOk());
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
-            assertThat(site.logs()).doesNotContain(READER_TOKEN);
+            assertThat(site.controllerLog()).isNotEmpty().doesNotContain(READER_TOKEN);
         }
     }
 

@@ -582,6 +582,11 @@ final class HaproxyEnvironment implements AutoCloseable {
                 + tail("haproxy.log");
     }
 
+    /** Returns the whole log of {@code registry-haproxy}. */
+    String controllerLog() {
+        return read(directory.resolve("registry-haproxy.log"));
+    }
+
     private String tail(String name) {
         String text = read(directory.resolve(name));
         return text.substring(Math.max(0, text.length() - 6_000));
