@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
@@ -82,15 +84,17 @@ final class DnsCatalogCache {
     /** The parsed responses of all datacenters. An entry counts with the size of its response. */
     private final BoundedCache<OwnedKey, Cached> parsed;
 
+    private final Lock addressesLock = new ReentrantLock();
+
     /** The service names, keyed by the hex-encoded IP address of an instance. */
-    @GuardedBy("this")
+    @GuardedBy("addressesLock")
     private Map<String, String> addresses = Map.of();
 
     /**
      * The time at which the catalog read that produced {@link #addresses} started, as a {@link
      * System#nanoTime} value.
      */
-    @GuardedBy("this")
+    @GuardedBy("addressesLock")
     private long addressesReadNanos = System.nanoTime();
 
     /**
@@ -300,7 +304,12 @@ final class DnsCatalogCache {
      */
     Map<String, String> serviceAddresses() {
         long requestedNanos = System.nanoTime();
-        synchronized (this) {
+        try {
+            addressesLock.lockInterruptibly();
+        } catch (InterruptedException e) {
+            throw interrupted(e);
+        }
+        try {
             if (addressesReadNanos - requestedNanos < 0) {
                 long startNanos = System.nanoTime();
                 ApiResponse nodes = read(UiEndpoint.NODES, "");
@@ -313,6 +322,8 @@ final class DnsCatalogCache {
                 addressesReadNanos = startNanos;
             }
             return addresses;
+        } finally {
+            addressesLock.unlock();
         }
     }
 
@@ -389,8 +400,12 @@ final class DnsCatalogCache {
             }
             return reply;
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new ApiException(ApiException.Kind.INTERNAL, "interrupted", e);
+            throw interrupted(e);
         }
+    }
+
+    private static ApiException interrupted(InterruptedException cause) {
+        Thread.currentThread().interrupt();
+        return new ApiException(ApiException.Kind.INTERNAL, "interrupted", cause);
     }
 }

@@ -30,6 +30,7 @@ import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.MemoryBudget;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
+import registry.common.task.Cancellation;
 import registry.rpc.ServerClient;
 
 /**
@@ -47,7 +48,7 @@ public final class DnsServer implements AutoCloseable {
     /** The memory per byte of a query. Parsing turns a few bytes of EDNS options into objects. */
     private static final int BYTES_PER_PACKET_BYTE = 16;
 
-    private static final int MAX_CONNECTIONS = 256;
+    static final int MAX_CONNECTIONS = 256;
 
     private static final int IDLE_TIMEOUT_MILLIS = 10_000;
 
@@ -61,11 +62,19 @@ public final class DnsServer implements AutoCloseable {
     private volatile DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final ClientQuota waitingQueries = MemoryBudget.AUXILIARY.newQuota();
-    private final ConnectionLimiter<Socket> connections =
+    private final ConnectionLimiter<TcpConnection> connections =
             MemoryBudget.AUXILIARY.newLimiter(
                     Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)),
                     Integer.MAX_VALUE,
-                    DnsServer::closeQuietly);
+                    TcpConnection::abort);
+
+    private record TcpConnection(Socket socket, Cancellation cancellation) {
+        /** Closes the socket and ends the wait of its query, which no budget covers any more. */
+        void abort() {
+            closeQuietly(socket);
+            cancellation.cancel();
+        }
+    }
 
     /**
      * The permits for answering TCP queries from memory. There is one permit for every two CPUs, so
@@ -191,8 +200,9 @@ public final class DnsServer implements AutoCloseable {
             try {
                 Socket socket = serverSocket.accept();
                 openSockets.add(socket);
-                connections.tryAcquire(socket.getInetAddress(), socket, THREAD_BYTES);
-                virtualThreads.execute(() -> serveConnection(socket));
+                var connection = new TcpConnection(socket, new Cancellation());
+                connections.tryAcquire(socket.getInetAddress(), connection, THREAD_BYTES);
+                virtualThreads.execute(() -> serveConnection(connection));
             } catch (IOException e) {
                 if (!closed) {
                     log.warn("failed to accept DNS connection: error=\"{}\"", e.toString());
@@ -204,7 +214,9 @@ public final class DnsServer implements AutoCloseable {
         }
     }
 
-    private void serveConnection(Socket socket) {
+    private void serveConnection(TcpConnection connection) {
+        Socket socket = connection.socket();
+        connection.cancellation().begin();
         try (socket) {
             socket.setSoTimeout(IDLE_TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
@@ -214,7 +226,7 @@ public final class DnsServer implements AutoCloseable {
             while (!closed) {
                 int length = in.readUnsignedShort();
                 long queryBytes = (long) BYTES_PER_PACKET_BYTE * length;
-                connections.charge(socket.getInetAddress(), socket, queryBytes);
+                connections.charge(socket.getInetAddress(), connection, queryBytes);
                 var packet = new byte[length];
                 in.readFully(packet);
                 byte[] answer = answer(packet, dnsClient);
@@ -225,10 +237,10 @@ public final class DnsServer implements AutoCloseable {
                 framed[0] = (byte) (answer.length >> 8);
                 framed[1] = (byte) answer.length;
                 System.arraycopy(answer, 0, framed, 2, answer.length);
-                connections.charge(socket.getInetAddress(), socket, 2L * framed.length);
+                connections.charge(socket.getInetAddress(), connection, 2L * framed.length);
                 out.write(framed);
                 connections.charge(
-                        socket.getInetAddress(), socket, -queryBytes - 2L * framed.length);
+                        socket.getInetAddress(), connection, -queryBytes - 2L * framed.length);
             }
         } catch (EOFException e) {
             // The client has closed the connection.
@@ -238,7 +250,7 @@ public final class DnsServer implements AutoCloseable {
             log.error("failed to answer DNS query", e);
         } finally {
             openSockets.remove(socket);
-            connections.release(socket.getInetAddress(), socket);
+            connections.release(socket.getInetAddress(), connection);
         }
     }
 

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -88,8 +89,8 @@ final class Recursors {
 
     /**
      * Tries the recursors in turn and returns the first usable response, rewritten to carry the ID
-     * and question of {@code query}. Returns null if all recursors fail, or if the query is dropped
-     * because too many are pending. This method blocks.
+     * and question of {@code query}. Returns null if all recursors fail, if the query is dropped
+     * because too many are pending, or if the thread is interrupted. This method blocks.
      *
      * <p>A query that is identical to a pending one is not forwarded again, but waits for the same
      * response. This also breaks forwarding loops: if a recursor sends the query back to this
@@ -108,7 +109,12 @@ final class Recursors {
             if (existing == null) {
                 ownResult.complete(queryInOrder(query, tcp, ownResult));
             }
-            return copyForQuery(answer.join(), query);
+            return copyForQuery(answer.get(), query);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return null;
+        } catch (ExecutionException e) {
+            throw new IllegalStateException(e.getCause());
         } finally {
             pending.remove(question, ownResult);
             ownResult.complete(null);

@@ -24,6 +24,8 @@ import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -39,6 +41,8 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
+import registry.api.ApiException;
+import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -348,6 +352,66 @@ class DnsServerTest {
                 .untilAsserted(() ->
                         assertThat(answers(query(port, false, "b.node.other.", Type.A)))
                                 .containsExactly("10.0.0.2"));
+    }
+
+    /** Servers that never respond, and whose calls have no timeout. */
+    private static final class SilentServers implements ServerClient {
+        private final Semaphore started = new Semaphore(0);
+        private final AtomicInteger waiting = new AtomicInteger();
+
+        @Override
+        public ApiResponse call(ServerRequest request, Duration timeout)
+                throws InterruptedException {
+            return call(request);
+        }
+
+        @Override
+        public ApiResponse call(ServerRequest request) throws InterruptedException {
+            waiting.incrementAndGet();
+            started.release();
+            try {
+                new CountDownLatch(1).await();
+            } finally {
+                waiting.decrementAndGet();
+            }
+            throw new IllegalStateException();
+        }
+
+        void awaitCall() throws InterruptedException {
+            assertThat(started.tryAcquire(WAIT_SECONDS, TimeUnit.SECONDS)).isTrue();
+        }
+    }
+
+    @Test
+    void evictedConnectionStopsWaitingForServers() throws Exception {
+        var silent = new SilentServers();
+        int port = start("", silent);
+        byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
+
+        for (int n = 0; n < 2 * DnsServer.MAX_CONNECTIONS; n++) {
+            try (var socket = new Socket("127.0.0.1", port)) {
+                socket.getOutputStream().write(ByteArrays.of((short) question.length, question));
+                silent.awaitCall();
+            }
+        }
+
+        await().untilAsserted(() ->
+                assertThat(silent.waiting.get()).isBetween(1, DnsServer.MAX_CONNECTIONS));
+    }
+
+    @Test
+    void interruptEndsWaitForAnotherReverseLookup() throws Exception {
+        var silent = new SilentServers();
+        var cache = new DnsCatalogCache(silent, DnsQueryHandlerTest.config("{}").dns(), true);
+        Thread first = Thread.startVirtualThread(new FutureTask<>(cache::serviceAddresses));
+        silent.awaitCall();
+        var second = new FutureTask<>(cache::serviceAddresses);
+
+        Thread.startVirtualThread(second).interrupt();
+
+        await().until(second::isDone);
+        assertThat(second.exceptionNow()).isInstanceOf(ApiException.class);
+        first.interrupt();
     }
 
     /** If dnsmasq and the agent forward to each other, one query must not turn into a flood. */

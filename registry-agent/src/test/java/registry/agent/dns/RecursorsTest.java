@@ -96,4 +96,21 @@ class RecursorsTest {
             threads.shutdownNow();
         }
     }
+
+    @Test
+    void interruptEndsWaitForIdenticalQuery() throws Exception {
+        try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
+            var address = (InetSocketAddress) silent.getLocalSocketAddress();
+            var recursors = new Recursors(List.of(address), false, Duration.ofHours(1));
+            Message query = DnsQueryHandlerTest.query("slow.example.", Type.A);
+            Runnable resolve = () -> recursors.resolve(query, false, BUSY_CLIENT);
+            Thread first = Thread.startVirtualThread(resolve);
+            silent.receive(new DatagramPacket(new byte[512], 512));
+
+            for (Thread thread : List.of(Thread.startVirtualThread(resolve), first)) {
+                thread.interrupt();
+                await().until(() -> !thread.isAlive());
+            }
+        }
+    }
 }
