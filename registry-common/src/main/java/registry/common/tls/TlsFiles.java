@@ -157,6 +157,9 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     public Loaded load(Trust trust) throws IOException {
         try {
             SSLContext context = SSLContext.getInstance("TLS");
+            // As in Go, clients resume sessions with tickets. A cached session would outlive its
+            // connection, at a size that the client chooses. Zero would mean no limit.
+            context.getServerSessionContext().setSessionCacheSize(1);
             List<X509Certificate> authorities = authorities();
             Certificate[] chain = {};
             KeyManager[] keys = null;

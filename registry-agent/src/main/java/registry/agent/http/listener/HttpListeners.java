@@ -20,7 +20,6 @@ import org.eclipse.jetty.server.HostHeaderCustomizer;
 import org.eclipse.jetty.server.HttpConfiguration;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
-import org.eclipse.jetty.server.SslConnectionFactory;
 import org.eclipse.jetty.server.internal.HttpConnection;
 import org.eclipse.jetty.util.VirtualThreads;
 import org.jspecify.annotations.Nullable;
@@ -109,7 +108,7 @@ public final class HttpListeners implements AutoCloseable {
         var alpn = new ALPNServerConnectionFactory();
         alpn.setDefaultProtocol(http.getProtocol());
         for (String address : https.addresses()) {
-            var tls = new SslConnectionFactory(loaded.factory(), alpn.getProtocol());
+            var tls = new TlsConnections(loaded.factory(), alpn.getProtocol(), connections);
             // Do not add Jetty's SecureRequestCustomizer. It would reject requests whose Host does
             // not match the certificate.
             tls.setEnsureSecureRequestCustomizer(false);
