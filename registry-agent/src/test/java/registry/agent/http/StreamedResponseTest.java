@@ -56,6 +56,15 @@ class StreamedResponseTest {
         }
     }
 
+    /** HAProxy reports can make the summary so large that its JSON tree would fill the heap. */
+    @Test
+    void serverIndentsTheHealthSummary() throws IOException {
+        api.servers.content = null;
+
+        assertThat(api.send("GET", "/v1/health/summary?pretty").status()).isEqualTo(200);
+        assertThat(api.servers.requests).anyMatch(request -> request.pretty());
+    }
+
     /**
      * The next request on a connection can arrive before the server has finished its work on the
      * previous, streamed response.

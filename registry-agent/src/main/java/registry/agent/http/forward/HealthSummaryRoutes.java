@@ -2,6 +2,7 @@ package registry.agent.http.forward;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.TreeMap;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
@@ -38,16 +39,20 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
      * why there is no leader.
      */
     private ApiResponse summary(ApiRequest request) throws InterruptedException {
+        var params = new TreeMap<>(request.query().only("service"));
+        if (request.pretty()) {
+            params.put(ServerRequest.PRETTY_PARAM, List.of(""));
+        }
         var query =
-                ServerRequest.of(HealthSummaryEndpoint.SUMMARY, "", request.query().only("service"))
+                ServerRequest.of(HealthSummaryEndpoint.SUMMARY, "", params)
                         .withToken(request.token())
                         .withClient(request.clientNetwork());
         ServerClient servers = forwarder.servers(request);
 
         for (Consistency consistency : List.of(Consistency.DEFAULT, Consistency.STALE)) {
             try {
-                byte[] json = servers.call(query.with(consistency), ATTEMPT_TIMEOUT).body();
-                return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
+                return ApiResponse.json(
+                        servers.call(query.with(consistency), ATTEMPT_TIMEOUT).body());
             } catch (ApiException e) {
                 if (e.kind() != ApiException.Kind.NO_LEADER
                         && e.kind() != ApiException.Kind.TIMEOUT) {
