@@ -12,6 +12,7 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -180,6 +181,32 @@ final class HostileTargetTest {
         }
     }
 
+    /** The pages are more than the shared rate lets the checks read before their timeout. */
+    @Test
+    void manyLargePagesPassBesideEndlessTargets() throws Exception {
+        byte[] page =
+                (OK + "Content-Length: 1000000\r\n\r\n" + "x".repeat(1_000_000))
+                        .getBytes(ISO_8859_1);
+        Check endless = http(serve(false, Flood.GZIP_BLOCKS::send), false, "");
+        List<Check> checks = new ArrayList<>(Collections.nCopies(4, endless));
+        for (boolean useTls : List.of(true, false)) {
+            Check check = http(serve(useTls, out -> out.write(page)), useTls, "");
+            checks.addAll(Collections.nCopies(useTls ? 2 : 60, check));
+        }
+        Duration timeout = Duration.ofSeconds(3);
+
+        // Retry, because on a slow host a check can time out before the response starts.
+        await().untilAsserted(() -> {
+            List<CheckResult> results = new ArrayList<>();
+            for (var run : checks.stream().map(check -> start(check, timeout)).toList()) {
+                results.add(run.get());
+            }
+            assertThat(results.subList(4, results.size()))
+                    .allMatch(result -> result.status().equals("passing"))
+                    .allMatch(result -> result.output().endsWith("xxx"));
+        });
+    }
+
     @Test
     void endlessHttpsBodyPassesAtTheTimeout() throws Exception {
         Check check = http(serve(true, out -> drip(out, OK + "\r\n", "x")), true, "");
@@ -219,7 +246,7 @@ final class HostileTargetTest {
 
     /** Starts a target that keeps its connections open until the test ends. Returns its address. */
     private String serve(boolean useTls, Behavior behavior) throws IOException {
-        var server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
+        var server = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
         server.setReceiveBufferSize(2048);
         sockets.add(server);
         Thread.ofPlatform()

@@ -88,6 +88,18 @@ final class ReportLimitTest {
         assertThat(reports.skippedKeys()).hasSize(19);
     }
 
+    /** Each certificate becomes a symptom that repeats the node's name. */
+    @Test
+    void skipsSmallReportThatWouldMakeAHugeSummary() {
+        ObjectNode report = report("x".repeat(40_000));
+        for (int i = 0; i < 2_000; i++) {
+            report.withObjectProperty("expiringCertificates").put("c" + i, "2001-01-01T00:00:00Z");
+        }
+        store("lb", report, true);
+
+        assertThat(summary().problems()).extracting(Problem::title).contains(SKIPPED);
+    }
+
     static IntStream seeds() {
         return IntStream.rangeClosed(1, 14);
     }
