@@ -35,6 +35,9 @@ public enum MemoryBudget {
     /** One cache, or one set of buffers for gossip, DNS or handshakes. */
     AUXILIARY(3, 64 << 20);
 
+    /** The memory per byte of a TLS handshake. A signature scheme has 2 bytes and takes 56. */
+    public static final int BYTES_PER_TLS_HANDSHAKE_BYTE = 28;
+
     private final int heapPercent;
     private final long maxBytes;
 

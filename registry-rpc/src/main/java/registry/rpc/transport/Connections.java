@@ -98,6 +98,11 @@ final class Connections implements AutoCloseable {
         handshakes.put(socket, System.nanoTime() + timeoutNanos);
     }
 
+    /** Returns a live view of the sockets whose handshake is in progress. */
+    Set<Socket> handshakes() {
+        return handshakes.keySet();
+    }
+
     PeerHandshake handshake(Protocol protocol, String to) {
         return new PeerHandshake(
                 protocol.id(), cluster.get(), protocol.self(), to, protocol.featureLevel());

@@ -6,8 +6,10 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.io.PushbackInputStream;
 import java.net.Socket;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import javax.net.ssl.ExtendedSSLSession;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
@@ -49,25 +51,27 @@ record PeerStream(
      * Authenticates an incoming connection, blocking until the handshakes complete. The first bytes
      * show whether the peer uses TLS, a gossip key, both or neither. {@link Admission} decides
      * afterwards what the peer may do.
+     *
+     * @param charge see {@link HandshakeInput}
      */
-    static PeerStream accept(Socket socket, @Nullable TransportTls tls, Keyring keys)
+    static PeerStream accept(
+            Socket socket, @Nullable TransportTls tls, Keyring keys, LongConsumer charge)
             throws IOException {
-        InputStream in = buffered(socket);
-        in.mark(1);
+        var in = new PushbackInputStream(socket.getInputStream());
         int first = in.read();
         if (first < 0) {
             throw new EOFException("the peer closed the connection before the handshake");
         }
-        in.reset();
+        in.unread(first);
         KeyHandshake handshake = (context, from, to) -> acceptKey(context, keys, from, to);
         if (first != TransportTls.FIRST_BYTE) {
-            return withoutTls(socket, in, handshake);
+            return withoutTls(socket, buffered(in), handshake);
         }
         if (tls == null || !tls.hasCertificate()) {
             throw new HandshakeRejectedException(
                     "the peer uses TLS, but this server has no cert_file");
         }
-        return overTls(socket, tls.accept(socket, in.readNBytes(in.available())), handshake);
+        return overTls(socket, tls.accept(socket, new HandshakeInput(in, charge)), handshake);
     }
 
     private static @Nullable Session acceptKey(
@@ -96,7 +100,7 @@ record PeerStream(
                         offersKey ? Handshake.dial(context, keys.all(), in, out) : null;
         return tls != null && usesTls
                 ? overTls(socket, tls.dial(socket), handshake)
-                : withoutTls(socket, buffered(socket), handshake);
+                : withoutTls(socket, buffered(socket.getInputStream()), handshake);
     }
 
     private static PeerStream withoutTls(Socket socket, InputStream in, KeyHandshake handshake)
@@ -114,7 +118,7 @@ record PeerStream(
      */
     private static PeerStream overTls(Socket socket, SSLSocket tls, KeyHandshake handshake)
             throws IOException {
-        InputStream in = buffered(tls);
+        InputStream in = buffered(tls.getInputStream());
         OutputStream out = tls.getOutputStream();
         byte[] binding =
                 ((ExtendedSSLSession) tls.getSession())
@@ -131,8 +135,8 @@ record PeerStream(
         return new PeerStream(socket, tls, session == null ? null : session.key(), in, out);
     }
 
-    private static InputStream buffered(Socket socket) throws IOException {
-        return new BufferedInputStream(socket.getInputStream(), PeerConnection.BUFFER_BYTES);
+    private static InputStream buffered(InputStream in) {
+        return new BufferedInputStream(in, PeerConnection.BUFFER_BYTES);
     }
 
     PeerHandshake readHandshake() throws IOException {

@@ -159,6 +159,12 @@ public final class Transport implements AutoCloseable {
         Thread.ofVirtual().name("transport-handshake").start(() -> handshake(socket));
     }
 
+    private void chargeHandshake(Socket socket, long bytes) {
+        if (connections.handshakes().contains(socket)) {
+            handshakes.charge(socket.getInetAddress(), socket, bytes);
+        }
+    }
+
     private void releaseSlot(Socket socket) {
         incoming.release(socket.getInetAddress(), socket);
         raft.release(socket.getInetAddress(), socket);
@@ -168,7 +174,8 @@ public final class Transport implements AutoCloseable {
         boolean started = false;
         try {
             socket.setTcpNoDelay(true);
-            PeerStream stream = PeerStream.accept(socket, tls, keys);
+            PeerStream stream =
+                    PeerStream.accept(socket, tls, keys, bytes -> chargeHandshake(socket, bytes));
             Role role = admit(stream);
             PeerHandshake peerHandshake = stream.readHandshake();
             Protocol protocol = protocols.get(peerHandshake.protocol());

@@ -1,7 +1,7 @@
 package registry.rpc.transport;
 
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.Socket;
 import java.nio.file.Path;
@@ -193,14 +193,10 @@ public final class TransportTls {
      * Performs the server side of the TLS handshake. Blocks; closing {@code plain} aborts the
      * handshake.
      *
-     * @param consumed the bytes that have already been read from the socket
+     * @param in the socket's input, starting with its first byte
      */
-    SSLSocket accept(Socket plain, byte[] consumed) throws IOException {
-        var socket =
-                (SSLSocket)
-                        context()
-                                .getSocketFactory()
-                                .createSocket(plain, new ByteArrayInputStream(consumed), false);
+    SSLSocket accept(Socket plain, InputStream in) throws IOException {
+        var socket = (SSLSocket) context().getSocketFactory().createSocket(plain, in, false);
         socket.setEnabledProtocols(protocols());
         socket.setEnabledCipherSuites(suites());
         if (config().allowAgents) {

@@ -228,7 +228,7 @@ class TransportKeysTest {
         try (var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             new Socket(listener.getInetAddress(), listener.getLocalPort()).close();
             try (Socket silent = listener.accept()) {
-                assertThatThrownBy(() -> PeerStream.accept(silent, null, keyring(ONE)))
+                assertThatThrownBy(() -> PeerStream.accept(silent, null, keyring(ONE), _ -> {}))
                         .isInstanceOf(EOFException.class);
             }
         }

@@ -12,14 +12,19 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URISyntaxException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLEngineResult.HandshakeStatus;
+import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -29,6 +34,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.common.encryption.Admission.Role;
 import registry.common.encryption.Keyring;
+import registry.common.limit.MemoryBudget;
 
 /**
  * Tests TLS connections with EC and RSA certificates, different key file formats, and trusted and
@@ -163,6 +169,39 @@ class TransportTlsTest {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
         assertConnects(dial(tls("client", true, true, NAME), at));
         assertConnects(dial(tls("server", true, true, NAME), at));
+    }
+
+    @Test
+    void largeUnfinishedHandshakesStayWithinTheBudget() throws Exception {
+        TransportTls tls = tls("server", true, true, NAME);
+        var transport = new Transport(() -> "", tls);
+        transport.serve(service(Role.FEDERATED));
+        opened.add(transport);
+        InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
+        int schemes = 7_000;
+        SSLEngine engine = tls.inUse().context().createSSLEngine();
+        engine.setUseClientMode(true);
+        SSLParameters parameters = engine.getSSLParameters();
+        parameters.setSignatureSchemes(
+                Collections.nCopies(schemes, "ecdsa_secp256r1_sha256").toArray(String[]::new));
+        engine.setSSLParameters(parameters);
+        var hello = ByteBuffer.allocate(64 << 10);
+        while (engine.getHandshakeStatus() != HandshakeStatus.NEED_UNWRAP) {
+            engine.wrap(ByteBuffer.allocate(0), hello);
+        }
+        // The JDK keeps 56 bytes for each scheme.
+        int fitting = (int) (MemoryBudget.AUXILIARY.bytes() / (56L * schemes));
+
+        for (int i = 0; i < fitting + 10; i++) {
+            var socket = new Socket(at.getAddress(), at.getPort());
+            opened.add(socket);
+            socket.setSoTimeout(WAIT_MILLIS);
+            socket.getOutputStream().write(hello.array(), 0, hello.position());
+            assertThat(socket.getInputStream().read()).isEqualTo(TransportTls.FIRST_BYTE);
+        }
+
+        assertThat(transport.connections().handshakes()).hasSizeLessThanOrEqualTo(fitting);
+        assertConnects(dial(tls("client", true, true, NAME), at));
     }
 
     @Test

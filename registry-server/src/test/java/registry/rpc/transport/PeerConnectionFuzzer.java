@@ -67,7 +67,7 @@ public final class PeerConnectionFuzzer {
             // The client rejected the input. Next, pass the same input to the server side.
         }
         try {
-            PeerStream stream = PeerStream.accept(socket(input), null, keyring);
+            PeerStream stream = PeerStream.accept(socket(input), null, keyring, _ -> {});
             if (stream.key() != null) {
                 throw new AssertionError("the server accepted a client without the key");
             }

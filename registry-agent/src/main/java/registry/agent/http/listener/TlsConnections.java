@@ -17,6 +17,7 @@ import org.eclipse.jetty.server.Connector;
 import org.eclipse.jetty.server.SslConnectionFactory;
 import org.eclipse.jetty.util.ssl.SslContextFactory;
 import org.jspecify.annotations.Nullable;
+import registry.common.limit.MemoryBudget;
 
 /**
  * A factory for TLS connections that limit the cost of a client's handshake messages.
@@ -34,9 +35,6 @@ final class TlsConnections extends SslConnectionFactory {
 
     /** The size of an ordinary handshake, which the connection's own size includes. */
     private static final int INCLUDED_BYTES = 2 << 10;
-
-    /** The memory per byte of a handshake. A signature scheme has 2 bytes and takes 56. */
-    private static final int BYTES_PER_BYTE = 28;
 
     private final ConnectionMemory memory;
 
@@ -116,7 +114,7 @@ final class TlsConnections extends SslConnectionFactory {
 
         @SuppressWarnings("ReferenceEquality")
         private void updateCharge(Connection connection) {
-            long bytes = excessBytes.get() * BYTES_PER_BYTE;
+            long bytes = excessBytes.get() * MemoryBudget.BYTES_PER_TLS_HANDSHAKE_BYTE;
             if (bytes <= 0) {
                 return;
             }
