@@ -65,7 +65,7 @@ public interface Consensus extends AutoCloseable {
     /**
      * Runs Raft's read index protocol. The returned future completes when the local state contains
      * every write that was acknowledged before this call. On the leader, a read that follows is
-     * linearizable.
+     * linearizable. A follower can be ahead of the leader, because it may apply a command first.
      */
     CompletableFuture<Void> readIndex();
 

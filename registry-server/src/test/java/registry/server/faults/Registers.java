@@ -3,10 +3,10 @@ package registry.server.faults;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -15,6 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.ApiException.Kind;
@@ -25,6 +26,10 @@ import registry.rpc.Consistency;
  * A workload whose clients write, compare-and-swap and read a few keys through arbitrary servers.
  * Each value is written only once. All operations on a key must be linearizable in log order,
  * acknowledged writes must be applied, and rejected writes must not be applied.
+ *
+ * <p>Followers also serve reads, after a ReadIndex request. Such a read must not miss any earlier
+ * operation, but it can be ahead of a later read on the leader; see {@link
+ * registry.server.raft.Consensus#readIndex}.
  */
 final class Registers implements AutoCloseable {
     private static final int PADDING_BYTES = 200;
@@ -32,6 +37,12 @@ final class Registers implements AutoCloseable {
     private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private static final long ANY = -1;
+
+    private enum Type {
+        WRITE,
+        LEADER_READ,
+        FOLLOWER_READ
+    }
 
     /**
      * One operation in a key's history.
@@ -41,7 +52,7 @@ final class Registers implements AutoCloseable {
      * @param called the {@link System#nanoTime} of the invocation
      * @param returned the {@link System#nanoTime} of the response, or 0 if the response was lost
      */
-    private record Call(boolean writes, String value, long expected, long called, long returned) {}
+    private record Call(Type type, String value, long expected, long called, long returned) {}
 
     /**
      * An operation with its position in the log order.
@@ -50,7 +61,12 @@ final class Registers implements AutoCloseable {
      *     position {@code 2 * i}. A read or a failed compare-and-swap that observed this write has
      *     position {@code 2 * i + 1}.
      */
-    private record Step(Call call, long returned, long state) {}
+    private record Step(Call call, long returned, long state) {
+        /** Returns whether the leader had applied this state when the operation returned. */
+        boolean isAppliedOnLeader() {
+            return call.type() != Type.FOLLOWER_READ && call.returned() != 0;
+        }
+    }
 
     private final FaultCluster cluster;
     private final Map<String, List<Call>> histories = new ConcurrentHashMap<>();
@@ -117,7 +133,8 @@ final class Registers implements AutoCloseable {
             long called = System.nanoTime();
             try {
                 ReadResult result;
-                if (server.isReadyLeader() && random.nextBoolean()) {
+                boolean wasLeader = server.isReadyLeader();
+                if (wasLeader && random.nextBoolean()) {
                     result = ReadResult.of(server, key, Consistency.CONSISTENT);
                 } else {
                     ServerIncarnation.await(server.readIndex(), Duration.ofSeconds(5));
@@ -127,7 +144,13 @@ final class Registers implements AutoCloseable {
                 if (server.isDead()) {
                     return false;
                 }
-                record(false, result.value(), ANY, called, returned);
+                boolean isLeader = wasLeader || server.isReadyLeader();
+                record(
+                        isLeader ? Type.LEADER_READ : Type.FOLLOWER_READ,
+                        result.value(),
+                        ANY,
+                        called,
+                        returned);
                 reads.incrementAndGet();
                 seen = result;
                 return true;
@@ -163,27 +186,26 @@ final class Registers implements AutoCloseable {
                 boolean done = server.write(write);
                 long returned = System.nanoTime();
                 if (server.isDead()) {
-                    record(true, value, expected, called, 0);
+                    record(Type.WRITE, value, expected, called, 0);
                     return false;
                 }
                 lastLeader = node;
                 acknowledged.put(value, done);
-                record(true, value, expected, called, returned);
+                record(Type.WRITE, value, expected, called, returned);
                 return true;
             } catch (ApiException e) {
                 lastLeader = null;
                 if (e.kind() == Kind.NO_LEADER || e.kind() == Kind.OVERLOADED) {
                     rejected.add(value);
                 } else {
-                    record(true, value, expected, called, 0);
+                    record(Type.WRITE, value, expected, called, 0);
                 }
                 return false;
             }
         }
 
-        private void record(
-                boolean writes, String value, long expected, long called, long returned) {
-            histories.get(key).add(new Call(writes, value, expected, called, returned));
+        private void record(Type type, String value, long expected, long called, long returned) {
+            histories.get(key).add(new Call(type, value, expected, called, returned));
         }
     }
 
@@ -233,17 +255,23 @@ final class Registers implements AutoCloseable {
      */
     private void checkLinearizable(String key, List<Call> calls) {
         List<Step> steps = calls.stream().flatMap(call -> step(key, call).stream()).toList();
-        Iterator<Step> returned =
-                steps.stream().sorted(Comparator.comparingLong(Step::returned)).iterator();
-        Step ended = returned.next();
-        Step newest = ended;
-        for (Step step :
-                steps.stream().sorted(Comparator.comparingLong(s -> s.call().called())).toList()) {
-            while (ended.returned() < step.call().called()) {
-                newest = ended.state() > newest.state() ? ended : newest;
-                ended = returned.next();
+        checkOrder(key, steps.stream().filter(Step::isAppliedOnLeader), steps.stream());
+        checkOrder(
+                key,
+                steps.stream().filter(step -> !step.isAppliedOnLeader()),
+                steps.stream().filter(step -> step.call().type() != Type.LEADER_READ));
+    }
+
+    private void checkOrder(String key, Stream<Step> earlier, Stream<Step> later) {
+        var pending =
+                new ArrayDeque<>(earlier.sorted(Comparator.comparingLong(Step::returned)).toList());
+        Step newest = null;
+        for (Step step : later.sorted(Comparator.comparingLong(s -> s.call().called())).toList()) {
+            while (!pending.isEmpty() && pending.getFirst().returned() < step.call().called()) {
+                Step ended = pending.removeFirst();
+                newest = newest == null || ended.state() > newest.state() ? ended : newest;
             }
-            if (newest.returned() < step.call().called() && newest.state() > step.state()) {
+            if (newest != null && newest.state() > step.state()) {
                 violations.add(
                         "%s: %s started after %s returned, but has an earlier state"
                                 .formatted(key, step, newest));
@@ -258,7 +286,7 @@ final class Registers implements AutoCloseable {
      */
     private Optional<Step> step(String key, Call call) {
         AppliedWrites.Applied applied = cluster.applied.of(call.value());
-        if (!call.writes()) {
+        if (call.type() != Type.WRITE) {
             if (applied == null && !call.value().isEmpty()) {
                 violations.add(key + ": read returned a value that was never written: " + call);
             }
