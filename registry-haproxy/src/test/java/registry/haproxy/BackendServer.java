@@ -24,6 +24,7 @@ final class BackendServer implements AutoCloseable {
     private final int port;
     private final Duration delay;
     private final ServerSocket server;
+    private final Thread acceptor;
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
     private final CountDownLatch released = new CountDownLatch(1);
     private final AtomicInteger requests = new AtomicInteger();
@@ -54,7 +55,7 @@ final class BackendServer implements AutoCloseable {
         server.setReuseAddress(true);
         server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), requestedPort), 1024);
         port = server.getLocalPort();
-        Thread.ofVirtual().start(this::accept);
+        acceptor = Thread.ofVirtual().start(this::accept);
     }
 
     int port() {
@@ -150,6 +151,12 @@ final class BackendServer implements AutoCloseable {
     /** Simulates {@code kill -9} by resetting every connection. */
     void kill() throws IOException {
         server.close();
+        // The port stays open until the acceptor has woken up.
+        try {
+            acceptor.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
         for (Socket socket : open) {
             try (socket) {
                 socket.setSoLinger(true, 0);

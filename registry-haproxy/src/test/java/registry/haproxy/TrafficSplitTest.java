@@ -103,7 +103,9 @@ final class TrafficSplitTest extends ControllerFixture {
                 var canary = new BackendServer("canary")) {
             registry.put("web", "s", "", stable.port());
             registry.putWith("web", "c", canary.port(), "\"Tags\":[\"canary\"]");
-            start(split(0));
+            // Idle connections to the dead instance could use up a request's retries. See "Retries"
+            // in docs/reference/haproxy.md.
+            start(split(0) + "  backend: [option http-server-close]");
             awaitUp(stable.port());
             awaitServer(canary.port(), slot -> slot.isReserve() && slot.isUp());
             try (var load = new LoadClient(frontend, 100)) {
