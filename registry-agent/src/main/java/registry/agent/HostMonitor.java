@@ -1,8 +1,8 @@
 package registry.agent;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
-import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -118,20 +118,20 @@ final class HostMonitor implements AutoCloseable {
 
     /** Returns a warning if the disk is nearly full or its usage cannot be read. */
     static Optional<String> checkDiskUsage(Path dataDir) {
-        try {
-            FileStore disk = Files.getFileStore(dataDir);
-            long used = disk.getTotalSpace() - disk.getUnallocatedSpace();
-            long percent = 100 * used / Math.max(1, used + disk.getUsableSpace());
-            return percent < MAX_DISK_USAGE_PERCENT
-                    ? Optional.empty()
-                    // Report the threshold instead of the actual usage, because a warning is
-                    // logged and gossiped again whenever its text changes.
-                    : Optional.of(
-                            "the disk that holds data_dir is at least %d%% full: %s"
-                                    .formatted(MAX_DISK_USAGE_PERCENT, dataDir));
-        } catch (IOException e) {
-            return Optional.of("failed to read disk usage of data_dir: " + e);
+        // A FileStore would require a mount point, which a chroot may not have.
+        File disk = dataDir.toFile();
+        if (!disk.exists()) {
+            return Optional.of("failed to read disk usage of data_dir: cannot access " + dataDir);
         }
+        long used = disk.getTotalSpace() - disk.getFreeSpace();
+        long percent = 100 * used / Math.max(1, used + disk.getUsableSpace());
+        return percent < MAX_DISK_USAGE_PERCENT
+                ? Optional.empty()
+                // Report the threshold instead of the actual usage, because a warning is
+                // logged and gossiped again whenever its text changes.
+                : Optional.of(
+                        "the disk that holds data_dir is at least %d%% full: %s"
+                                .formatted(MAX_DISK_USAGE_PERCENT, dataDir));
     }
 
     @Override

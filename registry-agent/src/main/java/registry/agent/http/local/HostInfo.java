@@ -1,8 +1,8 @@
 package registry.agent.http.local;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import java.io.File;
 import java.io.IOException;
-import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -155,13 +155,13 @@ final class HostInfo {
         }
     }
 
-    private static Map<String, Object> disk() throws IOException {
+    private static Map<String, Object> disk() {
         var disk = new LinkedHashMap<String, Object>();
         disk.put("path", "/");
-        FileStore root = Files.getFileStore(Path.of("/"));
+        var root = new File("/");
         long total = root.getTotalSpace();
-        long used = total - root.getUnallocatedSpace();
-        disk.put("fstype", root.type());
+        long used = total - root.getFreeSpace();
+        disk.put("fstype", rootFileSystemType());
         disk.put("total", total);
         disk.put("free", root.getUsableSpace());
         disk.put("used", used);
@@ -171,6 +171,15 @@ final class HostInfo {
         disk.put("inodesFree", 0);
         disk.put("inodesUsedPercent", 0.0);
         return disk;
+    }
+
+    /** The type is unknown in a chroot whose root directory is not a mount point. */
+    private static String rootFileSystemType() {
+        try {
+            return Files.getFileStore(Path.of("/")).type();
+        } catch (IOException e) {
+            return "";
+        }
     }
 
     private static double percent(long part, long whole) {
