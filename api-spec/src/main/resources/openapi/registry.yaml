@@ -3683,8 +3683,9 @@ components:
       in: query
       allowEmptyValue: true
       description: |-
-        Allows any server to respond, so the result can be stale. A server that has just started does not serve stale
-        reads until it has caught up with a leader.
+        Allows any server to respond, so the result can be stale. It can also contain a committed write that the
+        leader has not applied yet. A server that has just started does not serve stale reads until it has caught
+        up with a leader.
       schema: {type: string}
     consistent:
       name: consistent
