@@ -4,7 +4,7 @@
 #   SEED=N              repeat the random choices of an earlier run (soak, fuzz)
 #   MINUTES=20          run each soak test for this long instead of one minute, and each fuzz target for a quarter of it
 #   SITES=2             start two datacenters (run)
-#   AOT=no              skip the AOT caches, which saves 15 seconds (build, it)
+#   AOT=no              skip the AOT caches, which saves up to a minute (build, it)
 #   DOCKER=podman       the container engine (images, images-test)
 
 ifneq ($(filter-out help clean docs docs-serve,$(or $(MAKECMDGOALS),help)),)
@@ -65,7 +65,7 @@ $(STAMP): $(SOURCES)
 	@touch $@
 
 $(AOT_STAMP): $(STAMP)
-	@echo "creating the AOT caches (about 15 seconds)"
+	@echo "creating the AOT caches (about a minute)"
 	@sh dev/build/aot.sh $(HOME_DIR)
 	@touch $@
 
