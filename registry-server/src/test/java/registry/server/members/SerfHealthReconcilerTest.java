@@ -33,6 +33,19 @@ class SerfHealthReconcilerTest {
         return test.text("GET /v1/health/node/", node);
     }
 
+    /**
+     * Deposes the leader and waits until no task of its term is running. Such a task would act on
+     * changes that are meant for the next term. The leader loop fails blocked queries after its
+     * last task has returned.
+     */
+    private void deposeAndAwaitEndOfTasks() {
+        test.put("unchanged", "");
+        var blocked = test.startBlockingQuery("GET /v1/kv/", "unchanged", test.consensus.index());
+        assertThat(blocked).isNotDone();
+        test.consensus.depose();
+        awaitWakeUp().until(blocked::isCompletedExceptionally);
+    }
+
     @Test
     void registersServerWithSerfHealthAndConsulService() {
         assertThat(health("n1"))
@@ -114,7 +127,7 @@ class SerfHealthReconcilerTest {
     private void restartWithoutMember(ProbeResult probeResult) {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
         awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
-        test.consensus.depose();
+        deposeAndAwaitEndOfTasks();
         test.members.forget("n2");
         test.members.respondToProbes("n2", probeResult);
         test.consensus.elect();
@@ -165,7 +178,7 @@ class SerfHealthReconcilerTest {
     void newLeaderIgnoresOutdatedRecordOfMemberThatResponds(MembershipView.State outdated) {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
         awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
-        test.consensus.depose();
+        deposeAndAwaitEndOfTasks();
         test.members.put("n2", "10.0.0.2", 0, outdated, NODE_ID);
         test.members.respondToProbes("n2", ProbeResult.RUNNING);
 
@@ -222,7 +235,7 @@ class SerfHealthReconcilerTest {
 
     @Test
     void reconcilesOnlyOnLeader() {
-        test.consensus.depose();
+        deposeAndAwaitEndOfTasks();
         long index = test.consensus.index();
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         assertThat(test.consensus.index()).isEqualTo(index);
