@@ -289,7 +289,8 @@ final class Nemesis {
                 cluster.isolate(victims);
                 others(victims).forEach(Node::spawn);
                 awaitResponding(others(victims));
-                cluster.awaitLeader();
+                // An elected leader can detect failures only after it has replayed its log.
+                timeToWrite(faultType, others(victims));
                 yield () -> {
                     cluster.heal();
                     restart.remove();
