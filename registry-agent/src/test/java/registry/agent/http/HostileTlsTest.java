@@ -69,7 +69,10 @@ final class HostileTlsTest {
                     }
                 };
         String settings =
-                "{\"ports\": {\"https\": 1}, \"cert_file\": \"%s\", \"key_file\": \"%s\"}"
+                """
+                {"ports": {"https": 1}, "cert_file": "%s", "key_file": "%s",
+                 "limits": {"https_handshake_timeout": "1h"}}
+                """
                         .formatted(file("server.pem"), file("server.key"));
         listeners = new HttpListeners(server, TestApi.config(settings), memory);
         listeners.open();

@@ -81,18 +81,21 @@ class TransportTest {
         for (int size : new int[] {0, 1, 200, 70_000, MAX_FRAME - 10}) {
             byte[] body = new byte[size];
             new Random(size).nextBytes(body);
-            assertThat(peerConnection.call((byte) 1, body, 5000, 0).get(WAIT_SECONDS, SECONDS))
+            assertThat(
+                            peerConnection
+                                    .call((byte) 1, body, WAIT_MILLIS, 0)
+                                    .get(WAIT_SECONDS, SECONDS))
                     .isEqualTo(body);
         }
         assertThatThrownBy(() ->
                         peerConnection
-                                .call((byte) 2, new byte[1], 5000, 0)
+                                .call((byte) 2, new byte[1], WAIT_MILLIS, 0)
                                 .get(WAIT_SECONDS, SECONDS))
                 .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class)
                 .hasMessageContaining("no");
         assertThatThrownBy(() ->
                         peerConnection
-                                .call((byte) 1, new byte[MAX_FRAME], 5000, 0)
+                                .call((byte) 1, new byte[MAX_FRAME], WAIT_MILLIS, 0)
                                 .get(WAIT_SECONDS, SECONDS))
                 .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class);
         assertThat(peerConnection.isOpen()).isTrue();
@@ -131,7 +134,11 @@ class TransportTest {
                                     for (int n = 0; n < 100; n++) {
                                         assertThat(
                                                         peerConnection
-                                                                .call((byte) 1, body, 5000, 5000)
+                                                                .call(
+                                                                        (byte) 1,
+                                                                        body,
+                                                                        WAIT_MILLIS,
+                                                                        WAIT_MILLIS)
                                                                 .join())
                                                 .isEqualTo(body);
                                     }
@@ -218,7 +225,7 @@ class TransportTest {
         server.listen(address);
         PeerConnection second = awaitConnection(peer);
         assertThat(second).isNotSameAs(first);
-        assertThat(second.call((byte) 1, new byte[1], 5000, 0).get(WAIT_SECONDS, SECONDS))
+        assertThat(second.call((byte) 1, new byte[1], WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                 .hasSize(1);
     }
 
@@ -334,7 +341,8 @@ class TransportTest {
             socket.setSoTimeout(5000);
             assertThat(isClosedByPeer(socket)).isTrue();
         }
-        assertThat(good.call((byte) 1, new byte[3], 5000, 0).get(WAIT_SECONDS, SECONDS)).hasSize(3);
+        assertThat(good.call((byte) 1, new byte[3], WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
+                .hasSize(3);
         await().until(() -> server.connections().count() == 1);
     }
 
@@ -364,11 +372,11 @@ class TransportTest {
     void skipsAndRejectsOversizedRequest() throws Exception {
         listenWithSizeLimit();
         PeerConnection connection = awaitConnection(dial("server"));
-        var tooLong = connection.call((byte) 1, new byte[MAX_REQUEST + 1], 5000, 0);
+        var tooLong = connection.call((byte) 1, new byte[MAX_REQUEST + 1], WAIT_MILLIS, 0);
         assertThatThrownBy(() -> tooLong.get(WAIT_SECONDS, SECONDS))
                 .hasMessageContaining("too large");
         byte[] longest = new byte[MAX_REQUEST];
-        assertThat(connection.call((byte) 1, longest, 5000, 0).get(WAIT_SECONDS, SECONDS))
+        assertThat(connection.call((byte) 1, longest, WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                 .isEqualTo(longest);
         assertThat(connection.isOpen()).isTrue();
     }
@@ -402,7 +410,7 @@ class TransportTest {
             }
             PeerConnection good = awaitConnection(dial("server"));
             byte[] large = new byte[MAX_REQUEST];
-            assertThat(good.call((byte) 1, large, 9000, 0).get(WAIT_SECONDS, SECONDS))
+            assertThat(good.call((byte) 1, large, WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                     .isEqualTo(large);
             await().until(() -> server.connections().count() <= attackers.size());
         } finally {
@@ -519,7 +527,10 @@ class TransportTest {
         long now = System.nanoTime();
         server.connections().tick(now, now + SECONDS.toNanos(60));
         assertThat(server.connections().count()).isOne();
-        assertThat(peerConnection.call((byte) 1, new byte[3], 5000, 0).get(WAIT_SECONDS, SECONDS))
+        assertThat(
+                        peerConnection
+                                .call((byte) 1, new byte[3], WAIT_MILLIS, 0)
+                                .get(WAIT_SECONDS, SECONDS))
                 .hasSize(3);
     }
 

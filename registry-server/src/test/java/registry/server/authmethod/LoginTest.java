@@ -493,6 +493,8 @@ final class LoginTest {
         useJwks(TRUSTED);
         await().until(() -> fetches.get() == 1);
         assertAccepted(TRUSTED.sign(claims()));
+        // This login waits for the fetch to end.
+        assertDenied(BAD_SIGNATURE, OTHER.sign(claims()));
         test.consensus.depose();
         publish(OTHER);
         advance(JwksCache.REFRESH_INTERVAL);
@@ -507,6 +509,8 @@ final class LoginTest {
     void usesCachedKeysForLimitedTimeWhileFetchesFail() throws IOException {
         useJwks(TRUSTED);
         assertAccepted(TRUSTED.sign(claims()));
+        // This login waits for the fetch to end.
+        assertDenied(BAD_SIGNATURE, OTHER.sign(claims()));
         jwks =
                 Json.write(
                         Map.of(
