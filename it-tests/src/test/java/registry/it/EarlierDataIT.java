@@ -30,6 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 final class EarlierDataIT {
     private static final String TOKEN = "33333333-3333-3333-3333-333333333333";
+    private static final String READ_ONLY_POLICY = "00000000-0000-0000-0000-000000000002";
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
@@ -127,11 +128,25 @@ final class EarlierDataIT {
                         .with("acl", Map.of("enabled", true, "tokens", Map.of("default", TOKEN)))
                         .dataDir(data)
                         .start()) {
+            await().untilAsserted(() ->
+                    assertThat(
+                                    agent.getJson("/v1/acl/policy/" + READ_ONLY_POLICY)
+                                            .path("Rules")
+                                            .asText())
+                            .contains("operator")
+                            .doesNotContain("keyring"));
             for (var read : READS.entrySet()) {
-                String file = read.getKey().replaceAll("[/?]", "_");
+                JsonNode recorded =
+                        recordedResponse(version, read.getKey().replaceAll("[/?]", "_"));
+                for (JsonNode row : recorded) {
+                    if (row.path("ID").asText().equals(READ_ONLY_POLICY)) {
+                        // The leader updates the rules of this built-in policy.
+                        ((ObjectNode) row).remove(List.of("Hash", "ModifyIndex"));
+                    }
+                }
                 assertPreserved(
                         read.getKey(),
-                        recordedResponse(version, file),
+                        recorded,
                         currentResponse(agent, read.getKey()),
                         read.getValue());
             }

@@ -6,6 +6,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.AclPolicy;
 import registry.api.AclToken;
 import registry.common.identity.MembershipView;
 import registry.server.config.AclConfig;
@@ -147,8 +148,8 @@ public final class AclFeature implements Feature {
     }
 
     /**
-     * Creates the built-in tokens and policies if they are missing, and deletes expired tokens.
-     * Returns the delay until this task should run again.
+     * Creates the built-in tokens and policies if they are missing or outdated, and deletes expired
+     * tokens. Returns the delay until this task should run again.
      */
     private static Duration maintainTokens(ServerContext server) {
         StateStore store = server.store();
@@ -157,8 +158,10 @@ public final class AclFeature implements Feature {
         if (!AclTables.isInitialized(store.current(), managementSecret)) {
             proposer.propose(AclRequestParser.initialize(managementSecret));
         }
-        if (store.current().get(AclTables.POLICIES, AclTables.READ_ONLY.id()) == null) {
-            proposer.propose(new AclOp.PutPolicy(AclTables.READ_ONLY, true));
+        AclPolicy stored = store.current().get(AclTables.POLICIES, AclTables.READ_ONLY.id());
+        AclPolicy readOnly = stored == null ? AclTables.READ_ONLY : AclTables.effective(stored);
+        if (!readOnly.equals(stored)) {
+            proposer.propose(new AclOp.PutPolicy(readOnly, true));
         }
         List<String> expired =
                 AclTables.expiredTokenIds(store.current(), server.clusterTime().getAsLong());

@@ -12,6 +12,7 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.common.acl.AccessLevel;
 import registry.common.acl.Authorizer;
+import registry.common.acl.Resource;
 import registry.common.acl.Rule;
 import registry.common.util.Sha256;
 import registry.server.rpc.TokenResolver;
@@ -30,13 +31,23 @@ public final class AclTables {
     /** The ID of the built-in global-management policy, which grants every permission. */
     public static final String MANAGEMENT = "00000000-0000-0000-0000-000000000001";
 
-    /** The built-in policy that grants read access to everything. Its rules cannot be changed. */
+    /**
+     * The built-in policy that grants read access to everything except the keyring, because the
+     * gossip key can be enough to join as a server. It has no deny rule for the keyring, which
+     * would override the token's other policies.
+     *
+     * <p>These rules apply even if the stored policy has others, as it does after an import from
+     * Consul until the leader has updated it.
+     */
     public static final AclPolicy READ_ONLY =
             AclPolicy.of(
                     "00000000-0000-0000-0000-000000000002",
                     "builtin/global-read-only",
-                    "Builtin Policy that grants unlimited read-only access to all components",
-                    formatRules(Rule.everywhere(AccessLevel.READ)));
+                    "Builtin Policy that grants read-only access to everything except the keyring",
+                    formatRules(
+                            Rule.everywhere(AccessLevel.READ).stream()
+                                    .filter(rule -> rule.resource() != Resource.KEYRING)
+                                    .toList()));
 
     /**
      * The key under which the Raft index of the last ACL bootstrap is stored. That index is 0
@@ -105,6 +116,13 @@ public final class AclTables {
     private static <R extends AclObject<R>> R withRestoreIndex(
             R row, TableDef.RestoreOffset offset) {
         return row.withHashAndIndexes(row.hash(), row.createIndex(), offset.index());
+    }
+
+    /** Returns a stored policy with the rules that apply; see {@link #READ_ONLY}. */
+    static AclPolicy effective(AclPolicy stored) {
+        return stored.id().equals(READ_ONLY.id()) && !stored.rules().equals(READ_ONLY.rules())
+                ? AclPolicy.of(stored.id(), stored.name(), stored.description(), READ_ONLY.rules())
+                : stored;
     }
 
     static String formatRules(List<Rule> rules) {

@@ -251,7 +251,7 @@ public final class StateTokenResolver implements TokenResolver {
         for (AclGrants.Link link : grants.policies()) {
             AclPolicy policy = state.table(AclTables.POLICIES).get(link.id());
             if (policy != null && appliesToThisDatacenter(policy.datacenters())) {
-                policies.add(policy);
+                policies.add(AclTables.effective(policy));
             }
         }
         grants.serviceIdentities().stream()

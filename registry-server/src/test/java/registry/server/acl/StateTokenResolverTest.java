@@ -8,7 +8,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AclGrants;
+import registry.api.AclPolicy;
 import registry.api.AclToken;
 import registry.api.ErrorTexts;
 import registry.common.acl.Authorizer;
@@ -89,5 +92,33 @@ final class StateTokenResolverTest {
                         defaultPolicy,
                         _ -> List.of(new StateTokenResolver.Claim("n1", "", true)))
                 .resolve(State.empty(), "announced");
+    }
+
+    /** An upgrade, a restore or an import can leave Consul's rules in the stored policy. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void readOnlyPolicyNeitherGrantsNorDeniesKeyring(boolean hasKeyringPolicy) {
+        String keyring = "keyring = \"read\"";
+        var tx = new Tx(State.empty(), 1, 1);
+        AclTables.put(
+                tx, AclTables.POLICIES, AclPolicy.of(AclTables.READ_ONLY.id(), "old", "", keyring));
+        AclTables.put(
+                tx,
+                AclTables.POLICIES,
+                AclPolicy.of("other", "other", "", hasKeyringPolicy ? keyring : ""));
+        var links =
+                List.of(
+                        new AclGrants.Link(AclTables.READ_ONLY.id(), ""),
+                        new AclGrants.Link("other", ""));
+        var grants = new AclGrants(links, List.of(), List.of(), List.of());
+        AclTables.put(tx, AclTables.newToken("accessor", "secret", "", grants, ""), 0);
+
+        Authorizer caller =
+                new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of())
+                        .resolve(tx.after(), "secret");
+
+        assertThat(caller.allows(Permission.read(Resource.KEYRING, "")))
+                .isEqualTo(hasKeyringPolicy);
+        assertThat(caller.allows(Permission.read(Resource.OPERATOR, ""))).isTrue();
     }
 }
