@@ -28,6 +28,7 @@ import registry.common.acl.CompiledPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.identity.ServerStatus;
+import registry.common.util.Sha256;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
@@ -433,8 +434,13 @@ public record AclEndpoint(
                 || PolicyTemplates.serviceNames(token.grants()).anyMatch(service::equalsIgnoreCase);
     }
 
+    /**
+     * Hides the secret and replaces the stored hash. That hash covers the secret, so a reader could
+     * use it to guess a weak {@code initial_management} token offline.
+     */
     private static ObjectNode hideSecret(ObjectNode token) {
-        return token.put("SecretID", "<hidden>");
+        token.put("SecretID", "<hidden>").put("Hash", "");
+        return token.put("Hash", Sha256.newDigest().digest(Json.write(token)));
     }
 
     /**

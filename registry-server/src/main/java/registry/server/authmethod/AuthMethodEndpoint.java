@@ -7,13 +7,14 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.UUID;
-import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
+import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
+import registry.common.net.GoUrl;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
@@ -34,26 +35,20 @@ final class AuthMethodEndpoint {
 
     static final List<ServerRoute<AuthMethodEndpoint>> ROUTES =
             List.of(
-                    query("/v1/acl/auth-methods", METHODS, (state, _) -> listMethods(state)),
-                    query(
-                            "/v1/acl/auth-method/",
-                            METHODS,
-                            (state, request) ->
-                                    found(
-                                            AuthMethodTables.method(state, request.name()),
-                                            "auth method")),
+                    query("/v1/acl/auth-methods", METHODS, (state, _, _) -> listMethods(state)),
+                    query("/v1/acl/auth-method/", METHODS, AuthMethodEndpoint::readMethod),
                     change("PUT", "/v1/acl/auth-method", AuthMethodEndpoint::putMethod),
                     change("PUT", "/v1/acl/auth-method/", AuthMethodEndpoint::putMethod),
                     change("DELETE", "/v1/acl/auth-method/", AuthMethodEndpoint::deleteMethod),
                     query(
                             "/v1/acl/binding-rules",
                             RULES,
-                            AuthMethodEndpoint::listRules,
+                            (state, _, request) -> listRules(state, request),
                             "authmethod"),
                     query(
                             "/v1/acl/binding-rule/",
                             RULES,
-                            (state, request) ->
+                            (state, _, request) ->
                                     found(
                                             AuthMethodTables.rule(state, request.name()),
                                             "binding rule")),
@@ -69,6 +64,12 @@ final class AuthMethodEndpoint {
                             "/v1/acl/logout",
                             (endpoint, state, _, request) ->
                                     endpoint.logins.logout(state, request)));
+
+    /** A function that returns the body of the response to a query. */
+    @FunctionalInterface
+    private interface Reader {
+        Object apply(State state, Authorizer caller, ServerRequest request);
+    }
 
     /** A function that performs a write request and returns the body of the response. */
     @FunctionalInterface
@@ -93,10 +94,7 @@ final class AuthMethodEndpoint {
     }
 
     private static ServerRoute<AuthMethodEndpoint> query(
-            String path,
-            TableDef<?> table,
-            BiFunction<State, ServerRequest, Object> reader,
-            String... params) {
+            String path, TableDef<?> table, Reader reader, String... params) {
         return ServerRoute.<AuthMethodEndpoint>unfilteredQuery(
                         path,
                         ServerRoute.Check.needs(READ),
@@ -104,7 +102,7 @@ final class AuthMethodEndpoint {
                             endpoint.requireAclsEnabled();
                             return ReadPlan.of(
                                             table.name(),
-                                            (state, _) -> reader.apply(state, request))
+                                            (state, caller) -> reader.apply(state, caller, request))
                                     .uncached();
                         },
                         params)
@@ -147,6 +145,18 @@ final class AuthMethodEndpoint {
         return row == null
                 ? ApiResponse.text(404, "Requested " + kind + " does not exist: ACL not found")
                 : row;
+    }
+
+    /** Returns an auth method. A password in its JWKSURL requires {@code acl:write}. */
+    private static Object readMethod(State state, Authorizer caller, ServerRequest request) {
+        AuthMethod method = AuthMethodTables.method(state, request.name());
+        if (method == null || method.config().jwksUrl().isEmpty() || caller.allows(WRITE)) {
+            return found(method, "auth method");
+        }
+        ObjectNode json = Json.mapper().valueToTree(method);
+        json.withObjectProperty("Config")
+                .put("JWKSURL", GoUrl.withoutPassword(method.config().jwksUrl()));
+        return json;
     }
 
     /** Returns all auth methods without their configuration. */

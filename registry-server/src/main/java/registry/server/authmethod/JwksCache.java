@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.common.net.GoUrl;
 import registry.common.task.Clock;
 import registry.common.tls.CipherSuites;
 
@@ -168,7 +169,7 @@ final class JwksCache {
             log.warn(
                     "failed to fetch JWKS: auth_method={} url={} error=\"{}\"",
                     method.name(),
-                    method.config().jwksUrl(),
+                    GoUrl.withoutPassword(method.config().jwksUrl()),
                     e.toString());
         } finally {
             lastAttemptNanos = clock.nanos();

@@ -436,7 +436,7 @@ final class AclEndpointTest {
     }
 
     @Test
-    void builtinReadOnlyPolicyReadsEverythingAndIsImmutable() {
+    void builtinReadOnlyPolicyReadsEverythingExceptKeyringAndIsImmutable() {
         String name = "builtin/global-read-only";
         String id = "00000000-0000-0000-0000-000000000002";
         await().until(() -> test.text("GET /v1/acl/policy/", id, "token=root").contains(name));
@@ -445,7 +445,7 @@ final class AclEndpointTest {
         for (Resource resource : Resource.values()) {
             assertThat(rules(reader).allows(Permission.read(resource, "a")))
                     .as("%s", resource)
-                    .isTrue();
+                    .isEqualTo(resource != Resource.KEYRING);
             assertThat(rules(reader).allows(Permission.write(resource, "a"))).isFalse();
         }
         assertRejected("Delete operation not permitted", () -> delete("policy", id));
@@ -481,5 +481,21 @@ final class AclEndpointTest {
         assertThat(write(route, "", checks).findValuesAsText("Allow")).containsExactly("true");
         test.consensus.depose();
         assertRejected("No cluster leader", () -> write(route, "", checks));
+    }
+
+    @Test
+    void readerDoesNotSeeHashThatCoversSecret() {
+        policy("audit", "acl = \"read\"");
+        String reader = "token=" + secret(create(token("", policies("audit"))));
+        JsonNode target = create(token("target", AclGrants.NONE));
+
+        for (String response :
+                List.of(
+                        test.text("GET /v1/acl/token/", accessor(target), reader),
+                        test.text("GET /v1/acl/tokens", "", reader))) {
+            assertThat(response)
+                    .contains("target")
+                    .doesNotContain(secret(target), target.path("Hash").asText());
+        }
     }
 }
