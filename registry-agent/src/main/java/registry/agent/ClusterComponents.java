@@ -197,7 +197,10 @@ final class ClusterComponents {
                 remoteDatacenters == null
                         ? localServer
                         : new QueryFailover(
-                                localServer, remoteDatacenters::names, remoteDatacenters::in),
+                                localServer,
+                                localServer::preparedQuery,
+                                remoteDatacenters::names,
+                                remoteDatacenters::in),
                 transport,
                 storage.node.id(),
                 IpAddresses.withPort(config.addresses().advertise(), config.ports().server()),

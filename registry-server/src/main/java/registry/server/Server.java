@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
+import registry.api.PreparedQuery;
 import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
 import registry.common.acl.DefaultPolicy;
@@ -44,6 +45,7 @@ import registry.server.kv.KvOp;
 import registry.server.leader.LeaderLoop;
 import registry.server.leader.MemoryAdmissionControl;
 import registry.server.leader.RepeatedTagsLimit;
+import registry.server.preparedquery.QueryTable;
 import registry.server.raft.Consensus;
 import registry.server.raft.StateMachine;
 import registry.server.rpc.BlockingQueries;
@@ -240,6 +242,14 @@ public final class Server implements ServerClient, AutoCloseable {
     /** Ends all lock-delays. Only {@code test-cluster} uses this method; no route leads to it. */
     public void clearLockDelays() {
         context.internalProposer().propose(new KvOp.ClearLockDelays());
+    }
+
+    /**
+     * Looks up a prepared query in the local state, as {@link QueryTable#resolve} does. The result
+     * includes the stored token, so no route may return it.
+     */
+    public @Nullable PreparedQuery preparedQuery(String idOrName) {
+        return QueryTable.resolve(store.current(), idOrName);
     }
 
     EndpointRegistry handlers() {

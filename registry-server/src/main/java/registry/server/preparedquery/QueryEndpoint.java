@@ -1,6 +1,5 @@
 package registry.server.preparedquery;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.time.Duration;
 import java.util.List;
@@ -39,16 +38,10 @@ import registry.server.state.State;
  */
 public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
 
-    /**
-     * The internal parameter that {@link QueryFailover} sets. When it is set and the query finds no
-     * instances, the response includes the query definition.
-     */
-    static final String FAILOVER = "_failover";
-
     private static final String APPLY_TIMER = "prepared-query.apply";
 
     private static final String[] EXECUTION_PARAMS = {
-        "near", "limit", "connect", RpcRoute.AGENT_PARAM, RpcRoute.CLIENT_IP_PARAM, FAILOVER
+        "near", "limit", "connect", RpcRoute.AGENT_PARAM, RpcRoute.CLIENT_IP_PARAM
     };
 
     public static final ServerRoute<QueryEndpoint> CREATE =
@@ -284,14 +277,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
             State state,
             Meta meta) {
         List<ServiceEntry> found = QueryExecutor.run(state, query, request);
-        return new Executed(
-                found.isEmpty() && request.has(FAILOVER) ? query : null,
-                query.service(),
-                found,
-                dns,
-                datacenter,
-                0,
-                meta);
+        return new Executed(query.service(), found, dns, datacenter, 0, meta);
     }
 
     /**
@@ -306,7 +292,6 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     private record Executed(
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable ServiceQuery query,
             String service,
             List<ServiceEntry> nodes,
             PreparedQuery.Dns dns,

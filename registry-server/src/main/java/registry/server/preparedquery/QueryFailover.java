@@ -1,35 +1,44 @@
 package registry.server.preparedquery;
 
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.filter.FilteringParserDelegate;
+import com.fasterxml.jackson.core.filter.JsonPointerBasedFilter;
+import com.fasterxml.jackson.core.filter.TokenFilter;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.api.PreparedQuery;
 import registry.api.PreparedQuery.Failover;
 import registry.api.json.Json;
 import registry.common.limit.DecodingMemory;
 import registry.rpc.ApiResponse;
-import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
  * A server client that executes a prepared query in other datacenters, one at a time, when the
- * local datacenter has no matching instance.
+ * local datacenter has no matching instance. The other datacenters receive the query's stored
+ * token, or the caller's if the query has none.
  *
  * @param serverClient the client for the local server, which receives every request first
+ * @param queries looks up a query by ID or name in this process, so that no response has to carry
+ *     its token. Returns null if there is no such query.
  * @param names supplies the names of the other datacenters, nearest first
  * @param servers returns the client for a datacenter
  */
 public record QueryFailover(
         ServerClient serverClient,
+        Function<String, @Nullable PreparedQuery> queries,
         Supplier<List<String>> names,
         Function<String, ServerClient> servers)
         implements ServerClient.Forwarding {
@@ -37,34 +46,29 @@ public record QueryFailover(
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
-        if (request.route() != QueryEndpoint.EXECUTE) {
-            return serverClient.call(request);
+        ApiResponse localResponse = serverClient.call(request);
+        if (request.route() != QueryEndpoint.EXECUTE || hasInstance(localResponse)) {
+            return localResponse;
         }
-        ApiResponse localResponse =
-                serverClient.call(
-                        withFailoverParam(request, QueryEndpoint.EXECUTE, request.name()));
-        return containsQuery(localResponse) ? failOver(request, localResponse) : localResponse;
+        PreparedQuery query = queries.apply(request.name());
+        return query == null ? localResponse : failOver(request, query, localResponse);
     }
 
-    /**
-     * Returns whether the response starts with the query definition. The endpoint includes the
-     * definition only if it found no instance.
-     */
-    private static boolean containsQuery(ApiResponse reply) {
-        int prefixLength = Math.min(reply.body().length, "{    'Query'".length() + 1);
-        return new String(reply.body(), 0, prefixLength, StandardCharsets.UTF_8)
-                .contains("\"Query\"");
-    }
-
-    /**
-     * Returns a copy of the request with the given route and name, and with the {@link
-     * QueryEndpoint#FAILOVER} parameter added.
-     */
-    private static ServerRequest withFailoverParam(
-            ServerRequest request, RpcRoute route, String name) {
-        var params = new TreeMap<>(request.params());
-        params.put(QueryEndpoint.FAILOVER, List.of(""));
-        return request.derive(route, name, params);
+    /** Returns whether a response lists an instance, without parsing all of it. */
+    private static boolean hasInstance(ApiResponse response) {
+        if (response.content() != null) {
+            return true; // Only large responses are streamed.
+        }
+        try (JsonParser firstInstance =
+                new FilteringParserDelegate(
+                        Json.mapper().createParser(response.body()),
+                        new JsonPointerBasedFilter("/Nodes/0"),
+                        TokenFilter.Inclusion.ONLY_INCLUDE_ALL,
+                        false)) {
+            return firstInstance.nextToken() != null;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /**
@@ -86,20 +90,18 @@ public record QueryFailover(
     /**
      * Executes the query in each target datacenter until one returns an instance. As in Consul, a
      * datacenter that cannot be queried is skipped.
-     *
-     * @param localResponse the response of this datacenter, which contains the query definition
      */
-    private ApiResponse failOver(ServerRequest request, ApiResponse localResponse)
+    private ApiResponse failOver(
+            ServerRequest request, PreparedQuery query, ApiResponse localResponse)
             throws InterruptedException {
         var result = (ObjectNode) DecodingMemory.tree(localResponse.body());
         JsonNode dns = result.path("DNS");
-        byte[] query = Json.write(result.path("Query"));
         ServerRequest remoteRequest =
-                withFailoverParam(request, QueryEndpoint.EXECUTE_REMOTE, "").withBody(query);
-        Failover failover =
-                Json.read(Json.write(result.path("Query").path("Failover")), Failover.class);
+                request.derive(QueryEndpoint.EXECUTE_REMOTE, "", request.params())
+                        .withBody(Json.write(query.service()))
+                        .withToken(query.token().isEmpty() ? request.token() : query.token());
         List<String> known = names.get();
-        Set<String> targets = targets(failover, known);
+        Set<String> targets = targets(query.service().failover(), known);
         // Unknown datacenters are skipped and do not count as failovers.
         targets.retainAll(known);
         int failovers = 0;
@@ -122,7 +124,6 @@ public record QueryFailover(
             }
         }
 
-        result.remove("Query");
         result.set("DNS", dns);
         result.put("Failovers", failovers);
         boolean pretty = request.pretty();

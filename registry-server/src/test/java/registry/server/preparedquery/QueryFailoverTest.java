@@ -2,19 +2,25 @@ package registry.server.preparedquery;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.common.acl.DefaultPolicy;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
 import registry.server.TestServer;
+import registry.server.config.AclConfig;
 
 /**
  * Tests failover to three remote datacenters: one with the service, one without it, and one that is
@@ -26,7 +32,11 @@ class QueryFailoverTest {
     @AutoClose private final TestServer full = new TestServer();
 
     private final ServerClient server =
-            new QueryFailover(local.server, () -> List.of("empty", "full", "away"), this::servers);
+            new QueryFailover(
+                    local.server,
+                    local.server::preparedQuery,
+                    () -> List.of("empty", "full", "away"),
+                    this::servers);
 
     private ServerClient servers(String datacenter) {
         return switch (datacenter) {
@@ -91,5 +101,43 @@ class QueryFailoverTest {
         JsonNode response = run("{\"NearestN\":2}");
         assertThat(response.path("Failovers").asInt()).isZero();
         assertThat(response.at("/Nodes/0/Node/Node").asText()).isEqualTo("near");
+    }
+
+    /** Only the token {@code root} may read the instance in the other datacenter. */
+    @ParameterizedTest
+    @CsvSource({"root, '', 1", "root, other, 1", "'', root, 1", "'', '', 0", "other, root, 0"})
+    void otherDatacenterReceivesStoredTokenOrElseCallersToken(
+            String stored, String caller, int expectedInstances, @TempDir Path dataDir)
+            throws InterruptedException {
+        var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root");
+        try (var remote = new TestServer(dataDir, acl)) {
+            String web = "{\"Node\":\"far\",\"Address\":\"x\",\"Service\":{\"Service\":\"web\"}}";
+            await().ignoreExceptions()
+                    .until(() -> TokenContext.as("root", () -> remote.register(web)));
+            String template =
+                    """
+                    {"Name":"q-","Token":"%s","Template":{"Type":"name_prefix_match"},
+                     "Service":{"Service":"${name.suffix}","Failover":{"NearestN":1}}}
+                    """
+                            .formatted(stored);
+            local.server.call(
+                    ServerRequest.of(QueryEndpoint.CREATE).withBody(template.getBytes(UTF_8)));
+            var failover =
+                    new QueryFailover(
+                            local.server,
+                            local.server::preparedQuery,
+                            () -> List.of("remote"),
+                            _ -> remote.server);
+
+            byte[] body =
+                    failover.call(
+                                    ServerRequest.of(QueryEndpoint.EXECUTE, "q-web")
+                                            .withToken(caller)
+                                            .streamed(true))
+                            .body();
+
+            assertThat(Json.tree(body).path("Nodes")).hasSize(expectedInstances);
+            assertThat(new String(body, UTF_8)).doesNotContain("root", "other");
+        }
     }
 }
