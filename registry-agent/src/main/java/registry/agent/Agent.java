@@ -38,7 +38,6 @@ import registry.agent.metrics.StatsdReporter;
 import registry.agent.process.Shutdown;
 import registry.agent.process.Signals;
 import registry.agent.process.SystemdStatus;
-import registry.agent.token.AgentTokenClient;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
 import registry.agent.token.NodeClient;
@@ -178,9 +177,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                     closer.register(
                             new HttpApi(config, servers, local, cluster.membership, this, metrics));
             certificates = new CertificateExpiryReporter(tls, http);
-            dns =
-                    closer.register(
-                            new DnsServer(config, withToken(servers, AgentTokenType.DNS), metrics));
+            dns = closer.register(new DnsServer(config, servers, this::dnsToken, metrics));
             watches =
                     api == null
                             ? null
@@ -319,10 +316,8 @@ public final class Agent implements AgentControl, AutoCloseable {
         closer.close();
     }
 
-    /** Returns a client that sends requests with one of this agent's ACL tokens. */
-    private ServerClient withToken(ServerClient serverClient, AgentTokenType tokenType) {
-        return new AgentTokenClient(
-                serverClient, () -> storage.tokens.secret(tokenType).orElse(""));
+    private String dnsToken() {
+        return storage.tokens.secret(AgentTokenType.DNS).orElse("");
     }
 
     private String serviceToken(LocalState.Source source) {

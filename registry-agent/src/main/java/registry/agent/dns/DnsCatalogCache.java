@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.rpc.AgentCache;
@@ -42,8 +43,10 @@ import registry.server.health.UiEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 
 /**
- * A cache of the catalog data that the DNS interface reads. A parsed response is reused for as long
- * as its index is unchanged.
+ * A cache of the catalog data that the DNS interface reads. Reads use the token in {@link
+ * registry.rpc.TokenContext}. A parsed response is reused for as long as its index and body are
+ * unchanged. The index alone is not enough, because the body also depends on the token and the
+ * default policy.
  */
 final class DnsCatalogCache {
 
@@ -51,7 +54,7 @@ final class DnsCatalogCache {
 
     private record Key(RpcRoute route, String name, String zone) {}
 
-    private record Cached(long index, Object value) {}
+    private record Cached(long index, long checksum, Object value) {}
 
     private record QueryResponse(String service, List<ServiceEntry> nodes, PreparedQuery.Dns dns) {}
 
@@ -335,7 +338,7 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Returns the cached value if its index matches the response's index. Otherwise parses the
+     * Returns the cached value if it was parsed from an identical response. Otherwise parses the
      * response, and caches the value unless it is empty. The cast is safe because each route has
      * one value type.
      */
@@ -343,7 +346,11 @@ final class DnsCatalogCache {
     private <T extends @Nullable Object> T getOrParse(
             Key key, ApiResponse reply, Supplier<T> parse) {
         Cached cached = parsed.get(new OwnedKey(identity, key));
-        if (cached != null && cached.index() == reply.index()) {
+        var checksum = new CRC32C();
+        checksum.update(reply.body());
+        if (cached != null
+                && cached.index() == reply.index()
+                && cached.checksum() == checksum.getValue()) {
             return (T) cached.value();
         }
         T value = parse.get();
@@ -353,7 +360,7 @@ final class DnsCatalogCache {
             long keyBytes = Strings.heapBytes(key.name()) + Strings.heapBytes(key.zone());
             parsed.put(
                     new OwnedKey(identity, key),
-                    new Cached(reply.index(), value),
+                    new Cached(reply.index(), checksum.getValue(), value),
                     keyBytes + reply.body().length);
         }
         return value;

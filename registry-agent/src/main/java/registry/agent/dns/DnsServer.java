@@ -19,6 +19,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +33,7 @@ import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 import registry.common.task.Cancellation;
 import registry.rpc.ServerClient;
+import registry.rpc.TokenContext;
 
 /**
  * The DNS server, which listens for UDP and TCP on the configured addresses. One thread per address
@@ -57,6 +59,7 @@ public final class DnsServer implements AutoCloseable {
 
     private final AgentConfig config;
     private final ServerClient serverClient;
+    private final Supplier<String> token;
     private final Metrics metrics;
     private volatile DnsQueryHandler blockingHandler;
     private volatile DnsQueryHandler nonBlockingHandler;
@@ -87,7 +90,18 @@ public final class DnsServer implements AutoCloseable {
     private final Set<Socket> openSockets = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
 
-    public DnsServer(AgentConfig config, ServerClient serverClient, Metrics metrics) {
+    /**
+     * Creates the server without starting it.
+     *
+     * @param token supplies the ACL token for each query, or an empty string for the anonymous
+     *     token
+     */
+    public DnsServer(
+            AgentConfig config,
+            ServerClient serverClient,
+            Supplier<String> token,
+            Metrics metrics) {
+        this.token = token;
         this.config = config;
         this.serverClient = serverClient;
         this.metrics = metrics;
@@ -166,7 +180,9 @@ public final class DnsServer implements AutoCloseable {
         var dnsClient = new DnsPeer(question.client().getAddress(), question.local());
         byte[] answer;
         try {
-            answer = handler.answer(question.packet(), false, dnsClient);
+            answer =
+                    TokenContext.as(
+                            token.get(), () -> handler.answer(question.packet(), false, dnsClient));
         } catch (WouldBlockException e) {
             // A UDP source address can be forged, so the shares are by kind of query instead. An
             // unresponsive recursor then cannot block catalog queries.
@@ -229,7 +245,7 @@ public final class DnsServer implements AutoCloseable {
                 connections.charge(socket.getInetAddress(), connection, queryBytes);
                 var packet = new byte[length];
                 in.readFully(packet);
-                byte[] answer = answer(packet, dnsClient);
+                byte[] answer = TokenContext.as(token.get(), () -> answer(packet, dnsClient));
                 if (answer == null) {
                     return;
                 }

@@ -34,6 +34,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.xbill.DNS.Flags;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Rcode;
@@ -46,10 +48,12 @@ import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.acl.AclEndpoint;
 
 /** Tests of the DNS server over real sockets. */
 class DnsServerTest {
     private final List<DnsServer> opened = new ArrayList<>();
+    private volatile String token = "";
 
     @AfterEach
     void close() throws Exception {
@@ -79,7 +83,10 @@ class DnsServerTest {
         String all = "{\"ports\": {\"dns\": " + port + "}" + settings + "}";
         var server =
                 new DnsServer(
-                        DnsQueryHandlerTest.config(all), catalog, DnsQueryHandlerTest.metrics());
+                        DnsQueryHandlerTest.config(all),
+                        catalog,
+                        () -> token,
+                        DnsQueryHandlerTest.metrics());
         opened.add(server);
         server.start();
         return port;
@@ -191,6 +198,7 @@ class DnsServerTest {
                 new DnsServer(
                         DnsQueryHandlerTest.config("{\"ports\": {\"dns\": " + port + "}}"),
                         catalog(),
+                        () -> token,
                         DnsQueryHandlerTest.metrics());
         opened.add(second);
         assertThatThrownBy(second::start)
@@ -203,6 +211,7 @@ class DnsServerTest {
                                         + port
                                         + "}}"),
                         catalog(),
+                        () -> token,
                         DnsQueryHandlerTest.metrics());
         opened.add(everywhere);
         assertThatThrownBy(everywhere::start)
@@ -461,5 +470,46 @@ class DnsServerTest {
                         catalog());
         assertThat(query(port, false, "example.com.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
         assertThat(answers(query(port, false, "web.service.consul.", Type.A))).hasSize(1);
+    }
+
+    /** Each token sees another instance, in responses that have the same index. */
+    @ParameterizedTest
+    @CsvSource({
+        "web.service.consul., false",
+        "web.service.consul., true",
+        "web.service.far.consul., false",
+        "a.node.consul., false",
+        "a.node.far.consul., true"
+    })
+    void answersWithCurrentToken(String name, boolean tcp) throws Exception {
+        Map<String, String> addresses =
+                Map.of("", "10.0.0.1", "first", "10.0.0.2", "second", "10.0.0.3");
+        var servers =
+                new ServerClient() {
+                    @Override
+                    public ApiResponse call(ServerRequest request) throws InterruptedException {
+                        if (request.minIndex() > 0 || request.route() == AclEndpoint.GRANT) {
+                            // Background refreshes never complete.
+                            new Semaphore(0).acquire();
+                        }
+                        return new StubCatalog()
+                                .node("a", addresses.get(request.token()), Map.of())
+                                .service("a", "web", "", 80, "passing")
+                                .call(request);
+                    }
+
+                    @Override
+                    public List<String> datacenters() {
+                        return List.of("far");
+                    }
+                };
+        int port = start("", servers);
+
+        for (String next : List.of("", "first", "second", "first", "")) {
+            token = next;
+            assertThat(query(port, tcp, name, Type.A).getSection(Section.ANSWER))
+                    .extracting(answer -> answer.rdataToString())
+                    .containsExactly(addresses.get(next));
+        }
     }
 }
