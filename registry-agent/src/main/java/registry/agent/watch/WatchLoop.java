@@ -109,14 +109,13 @@ public final class WatchLoop {
                 continue;
             }
             long current = index;
-            if (previousIndex != 0 && current == previousIndex) {
-                continue;
-            }
             if (Long.compareUnsigned(current, previousIndex) < 0) {
                 // The index went backward, for example after a snapshot restore. Reset it so that
                 // the next query does not block.
                 index = 0;
             }
+            // Compare the result even if the index is unchanged, because the agent's default token
+            // may have changed.
             JsonNode changes = state.changesIn(result);
             if (changes == null) {
                 continue;

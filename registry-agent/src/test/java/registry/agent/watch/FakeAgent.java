@@ -14,14 +14,14 @@ import java.util.concurrent.Executors;
 
 /**
  * A fake agent that serves one response for all paths. A query with the current index blocks until
- * the index changes.
+ * the index or the body changes.
  */
 final class FakeAgent implements AutoCloseable {
     private final HttpServer server;
     private final List<String> requests = Collections.synchronizedList(new ArrayList<>());
     private long index = 1;
     private int status = 200;
-    private String body = "{}";
+    private volatile String body = "{}";
 
     FakeAgent() throws IOException {
         server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -47,6 +47,7 @@ final class FakeAgent implements AutoCloseable {
     }
 
     private void handle(HttpExchange exchange) throws IOException {
+        String before = body;
         String target = exchange.getRequestURI().toString();
         String sent = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
         requests.add(
@@ -64,7 +65,7 @@ final class FakeAgent implements AutoCloseable {
         int code;
         synchronized (this) {
             try {
-                while (known == index) {
+                while (known == index && body.equals(before)) {
                     wait();
                 }
             } catch (InterruptedException e) {

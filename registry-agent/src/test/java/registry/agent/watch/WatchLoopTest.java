@@ -116,6 +116,17 @@ class WatchLoopTest {
                 .startsWith("/v1/catalog/services", "/v1/catalog/services?wait=300s&index=3");
     }
 
+    /** Such a result follows a change of the agent's default token. */
+    @Test
+    void handlesChangedResultWithSameIndex() throws InterruptedException {
+        agent.set(3, 200, "{\"web\":[]}");
+        run("{\"type\": \"services\"}");
+        next();
+        await().until(() -> agent.requests().size() == 2);
+        agent.set(3, 200, "{\"db\":[]}");
+        assertThat(next()).isEqualTo("3 {\"db\":[]}");
+    }
+
     // Without a wait parameter, the agent would block for its default_query_time, which can exceed
     // the request timeout.
     @Test
