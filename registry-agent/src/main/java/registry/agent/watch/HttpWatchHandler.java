@@ -52,8 +52,8 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         try {
             return GoUrl.parse(config.path("path").asText());
         } catch (IllegalArgumentException e) {
-            throw new IOException(
-                    "http_handler_config.path is not a valid URL: " + e.getMessage(), e);
+            // Omit the cause, which quotes the URL. The path of a webhook is often its secret.
+            throw new IOException("http_handler_config.path is not a valid URL");
         }
     }
 }

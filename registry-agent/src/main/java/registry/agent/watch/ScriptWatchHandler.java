@@ -44,7 +44,7 @@ public record ScriptWatchHandler(
     @Override
     public boolean handle(long index, JsonNode result) throws IOException, InterruptedException {
         List<String> args = new ArrayList<>(command);
-        args.set(0, DiskIo.call(() -> ScriptCheck.resolve(args.getFirst())));
+        args.set(0, DiskIo.call(() -> resolve(args.getFirst())));
         ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(args));
         builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
         if (output == null) {
@@ -74,6 +74,23 @@ public record ScriptWatchHandler(
             // Kill the command, which is still running if this thread was interrupted.
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
+        }
+    }
+
+    /**
+     * Resolves the executable. If a whole command line was given in its place, the error omits the
+     * arguments, which may be secret.
+     */
+    private static String resolve(String executable) throws IOException {
+        try {
+            return ScriptCheck.resolve(executable);
+        } catch (IOException e) {
+            String[] words = executable.strip().split("\\s", 2);
+            throw words.length == 1
+                    ? e
+                    : new IOException(
+                            "cannot run \"%s …\": no such executable; list each argument separately"
+                                    .formatted(words[0]));
         }
     }
 
