@@ -137,12 +137,11 @@ final class MemberFindings {
                     .forEach((key, reason) -> {
                         String service =
                                 key.replaceFirst("^" + MembershipView.REJECTED_SERVICE_PREFIX, "");
-                        Permission needed =
-                                service.isEmpty()
-                                        ? Permission.read(Resource.NODE, member.name())
-                                        : Permission.read(Resource.SERVICE, service);
                         if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
-                                && caller.allows(needed)) {
+                                && caller.allows(Permission.read(Resource.NODE, member.name()))
+                                && (service.isEmpty()
+                                        || caller.allows(
+                                                Permission.read(Resource.SERVICE, service)))) {
                             nodesByFailure
                                     .computeIfAbsent(
                                             List.of(service, reason), _ -> new ArrayList<>())
