@@ -91,6 +91,9 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     static Path path(String name, String text) {
+        // Errors quote paths, so reject a private key that was given in place of its file.
+        ConfigException.throwIf(
+                text.contains("-----BEGIN"), "%s: found PEM data, expected a path", name);
         try {
             return Path.of(text);
         } catch (InvalidPathException e) {

@@ -135,7 +135,7 @@ final class SourceReader {
             String message =
                     e instanceof JsonEOFException ? "unexpected end of JSON input" : describe(e);
             throw new ConfigException(
-                    "failed to parse %s: %s%s".formatted(name, message, position(e, text)));
+                    "failed to parse %s: %s%s".formatted(name, message, position(e)));
         } catch (IOException e) {
             throw new ConfigException("failed to parse %s: %s".formatted(name, e.getMessage()));
         }
@@ -145,16 +145,13 @@ final class SourceReader {
         String message = String.valueOf(e.getOriginalMessage());
         int details = message.indexOf(" (for ");
         message = details < 0 ? message : message.substring(0, details);
-        // Hide long words in the message, because they may be unquoted encryption keys or
-        // passwords.
-        message = message.replaceAll("'[^'\\s]{13,}'", "'…'");
+        message = Json.withoutUnquotedWord(message);
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }
 
-    private static String position(JsonProcessingException e, byte[] text) {
-        boolean isMultiline = new String(text, StandardCharsets.UTF_8).strip().indexOf('\n') >= 0;
+    private static String position(JsonProcessingException e) {
         var location = e.getLocation();
-        return isMultiline && location != null
+        return location != null
                 ? " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr())
                 : "";
     }

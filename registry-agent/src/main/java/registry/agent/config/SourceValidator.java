@@ -25,8 +25,11 @@ import registry.common.cli.SpellingSuggestions;
  * settings.txt}, omits settings whose value is null, and has only values of the correct types.
  */
 final class SourceValidator {
-    /** The keys whose values must not appear in error messages. */
-    private static final Pattern SECRET = Pattern.compile("encrypt$|token|secret|password|header");
+    /**
+     * The shape of a misspelled key. Any other unknown key is not quoted, because a syntax error
+     * can turn a secret into a key.
+     */
+    private static final Pattern KEY = Pattern.compile("[\\p{L}_ .$#@/-]*(\\d[\\p{L}_ .-]*){0,3}");
 
     private final String source;
     private final Consumer<KeyUsage> usages;
@@ -56,7 +59,7 @@ final class SourceValidator {
             String source, JsonNode raw, Section section, Consumer<KeyUsage> usages) {
         var tree = new SourceValidator(source, usages);
         if (!raw.isObject() && !raw.isNull()) {
-            throw tree.parseError("", "%s, expected an object".formatted(describe(raw)));
+            throw tree.parseError("", "%s, expected an object".formatted(typeOf(raw)));
         }
         return tree.root("", raw, section);
     }
@@ -95,7 +98,8 @@ final class SourceValidator {
                         SpellingSuggestions.of(entry.getKey(), section.keys().keySet())
                                 .map(" (did you mean %s?)"::formatted)
                                 .orElse("");
-                unknown.add(join(path, entry.getKey()) + hint);
+                String key = KEY.matcher(entry.getKey()).matches() ? entry.getKey() : "(redacted)";
+                unknown.add(join(path, key) + hint);
             } else if (!entry.getValue().isNull()) {
                 String location = join(path, setting.name());
                 JsonNode value = value(location, entry.getValue(), setting.type());
@@ -173,7 +177,7 @@ final class SourceValidator {
                     "1 error(s) decoding:\n\n* '%s' expected a map, got 'slice'".formatted(path));
         }
         String hint = several ? " (use \"" + path + "s\" for a list)" : "";
-        throw parseError(path, "%s, expected an object%s".formatted(describe(path, raw), hint));
+        throw parseError(path, "%s, expected an object%s".formatted(typeOf(raw), hint));
     }
 
     private ArrayNode sections(String path, JsonNode raw, Section of) {
@@ -215,8 +219,9 @@ final class SourceValidator {
                     case TEXTS, TEXT_MAP, TEXTS_MAP -> true;
                 };
         if (!matches) {
-            throw parseError(
-                    path, "%s, expected %s".formatted(describe(path, raw), shape.description()));
+            boolean maybeSecret = shape == Scalar.TEXT || path.contains("token");
+            String found = maybeSecret ? typeOf(raw) : describe(raw);
+            throw parseError(path, "%s, expected %s".formatted(found, shape.description()));
         }
         switch (shape) {
             case TEXTS -> texts(path, list(path, raw, shape.description()));
@@ -248,21 +253,27 @@ final class SourceValidator {
 
     private JsonNode list(String path, JsonNode raw, String expected) {
         if (!raw.isArray()) {
-            throw parseError(path, "%s, expected %s".formatted(describe(path, raw), expected));
+            throw parseError(path, "%s, expected %s".formatted(typeOf(raw), expected));
         }
         return raw;
     }
 
     private void texts(String path, JsonNode container) {
-        int index = 0;
-        for (JsonNode entry : container) {
-            if (!entry.isTextual()) {
-                throw parseError(path, "%s, expected a string".formatted(describe(path, entry)));
-            }
-            index++;
+        for (int index = 0; container.isArray() && index < container.size(); index++) {
+            requireText(path + "[" + index + "]", container.get(index));
         }
-        if (index > 10_000) {
-            throw parseError(path, "%d elements, expected at most 10000".formatted(index));
+        container
+                .properties()
+                .forEach(entry -> requireText(join(path, entry.getKey()), entry.getValue()));
+        if (container.size() > 10_000) {
+            throw parseError(
+                    path, "%d elements, expected at most 10000".formatted(container.size()));
+        }
+    }
+
+    private void requireText(String path, JsonNode value) {
+        if (!value.isTextual()) {
+            throw parseError(path, "%s, expected a string".formatted(typeOf(value)));
         }
     }
 
@@ -271,25 +282,24 @@ final class SourceValidator {
         return new ConfigException("failed to parse %s: %s".formatted(location, message));
     }
 
-    private static String describe(String path, JsonNode value) {
-        return value.isValueNode() && SECRET.matcher(path).find()
-                ? "wrong type (value redacted)"
-                : describe(value);
-    }
-
     /**
-     * Describes a value for an error message. A scalar is shown as JSON and truncated to 100
-     * characters. A list or object is shown only by its type.
+     * Describes a value only by its type. Errors use this wherever a string, list or object is
+     * expected, because the value may be a token, a command line or a URL with a password.
      */
-    private static String describe(JsonNode value) {
+    private static String typeOf(JsonNode value) {
         return switch (value.getNodeType()) {
             case ARRAY -> "a list";
             case OBJECT -> "an object";
-            default -> {
-                String text = value.toString();
-                yield text.length() <= 100 ? text : text.substring(0, 100) + "…";
-            }
+            case STRING -> "a string";
+            case NUMBER -> "a number";
+            default -> value.toString();
         };
+    }
+
+    /** Returns a scalar as JSON, truncated to 100 characters, or the type of a list or object. */
+    private static String describe(JsonNode value) {
+        String text = value.isContainerNode() ? typeOf(value) : value.toString();
+        return text.length() <= 100 ? text : text.substring(0, 100) + "…";
     }
 
     private static String join(String path, String name) {

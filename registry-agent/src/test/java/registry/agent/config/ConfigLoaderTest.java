@@ -229,7 +229,7 @@ class ConfigLoaderTest {
     void reportsLocationOfHclErrors() {
         assertThat(sources.file("a.hcl", "server = true\nservice {\n name = web }\n").loadError())
                 .isEqualTo(
-                        "failed to parse a.hcl:3:9: found web, expected a value; strings must be in double quotes");
+                        "failed to parse a.hcl:3:9: found a word, expected a value; strings must be in double quotes");
         assertThat(new Sources(directory).file("b.hcl", "foo = 1\n").loadError())
                 .isEqualTo(
                         "failed to parse b.hcl: 1 error occurred:\n\t* invalid config key foo\n\n");
@@ -422,8 +422,8 @@ class ConfigLoaderTest {
             value = {
                 "{\"service\": {\"port\": 1}} | failed to parse f.json: service: Missing service name",
                 "{\"service\": {\"name\": \"a\", \"port\": \"80\"}} | failed to parse f.json: service.port: \"80\", expected a port from 0 to 65535",
-                "{\"service\": {\"name\": \"a\", \"tags\": \"x\"}} | failed to parse f.json: service.tags: \"x\", expected a list of strings",
-                "{\"service\": {\"name\": \"a\", \"tags\": [1]}} | failed to parse f.json: service.tags: 1, expected a string",
+                "{\"service\": {\"name\": \"a\", \"tags\": \"x\"}} | failed to parse f.json: service.tags: a string, expected a list of strings",
+                "{\"service\": {\"name\": \"a\", \"tags\": [1]}} | failed to parse f.json: service.tags[0]: a number, expected a string",
                 "{\"service\": [{}, {}]} | failed to parse f.json: service: a list, expected an object (use \"services\" for a list)",
                 "{\"services\": {}} | failed to parse f.json: services: an object, expected a list of objects",
                 "{\"service\": {\"name\": \"a\", \"weights\": {\"passing\": 0}}} | failed to parse f.json: service: Invalid Weights: Passing must be greater than 0",
@@ -436,8 +436,8 @@ class ConfigLoaderTest {
                 "{\"check\": {\"name\": \"a\", \"script\": \"x\", \"args\": [\"y\"], \"interval\": \"1s\"}} | failed to parse f.json: check: expected \"args\" or \"script\", not both",
                 "{\"server\": \"yes\"} | failed to parse f.json: server: \"yes\", expected true or false",
                 "{\"ports\": {\"http\": 65536}} | failed to parse f.json: ports.http: 65536, expected a port from 1 to 65535, or -1 to disable it",
-                "{\"ports\": 1} | failed to parse f.json: ports: 1, expected an object",
-                "{\"node_meta\": {\"a\": 1}} | failed to parse f.json: node_meta: 1, expected a string",
+                "{\"ports\": 1} | failed to parse f.json: ports: a number, expected an object",
+                "{\"node_meta\": {\"a\": 1}} | failed to parse f.json: node_meta.a: a number, expected a string",
                 "[] | failed to parse f.json: a list, expected an object",
                 "{\"watches\": [{\"type\": \"nope\"}]} | failed to parse f.json: watches[0]: Unsupported watch type: nope",
                 "{\"watches\": [{\"type\": \"nodes\"}]} | failed to parse f.json: watches[0]: the watch has no handler; set args to run a command, or set handler_type to \"http\" and configure http_handler_config",
@@ -1131,7 +1131,7 @@ class ConfigLoaderTest {
             })
     void redactsSecretThatIsGivenInsteadOfObjectOrList(String hcl) {
         assertThat(sources.file("a.hcl", hcl).loadError())
-                .contains("wrong type (value redacted), expected")
+                .contains(": a string, expected")
                 .doesNotContain("hush");
     }
 

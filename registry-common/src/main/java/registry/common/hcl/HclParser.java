@@ -50,7 +50,10 @@ public final class HclParser {
         matcher = WHITESPACE.matcher(source);
     }
 
-    /** A syntax error and its position. Lines and columns start at 1. */
+    /**
+     * A syntax error and its position. Lines and columns start at 1. The message quotes no word or
+     * string, because it may be a secret.
+     */
     public static final class SyntaxException extends Exception {
         private final int line;
         private final int column;
@@ -109,7 +112,7 @@ public final class HclParser {
                 value = NODES.objectNode().set(names.get(i), value);
             }
         } else {
-            throw unexpected("'=' or '{' after \"" + names.getLast() + "\"");
+            throw unexpected("'=' or '{' after a name");
         }
         put(into, names.getFirst(), value);
         skip(',');
@@ -148,9 +151,7 @@ public final class HclParser {
                         ? unexpected("a value")
                         : syntaxError(
                                 start,
-                                "found "
-                                        + redactIfLong(word)
-                                        + ", expected a value; strings must be in double quotes");
+                                "found a word, expected a value; strings must be in double quotes");
             }
         };
     }
@@ -174,7 +175,7 @@ public final class HclParser {
         } catch (NumberFormatException e) {
             // Fall through to the error for an invalid number.
         }
-        throw syntaxError(start, "found " + redactIfLong(word) + ", expected a number");
+        throw syntaxError(start, "invalid number; strings must be in double quotes");
     }
 
     private static JsonNode integer(BigInteger magnitude, boolean negative) {
@@ -341,9 +342,9 @@ public final class HclParser {
         int start = position;
         String word = take(WORD);
         if (first == '"') {
-            word = '"' + redactIfLong(string()) + '"';
+            word = "a string";
         } else if (!word.isEmpty()) {
-            word = redactIfLong(word);
+            word = "a word";
         } else if (first == END) {
             word = "the end of the input";
         } else if ("=,{}[]".indexOf(first) >= 0) {
@@ -357,14 +358,6 @@ public final class HclParser {
             return syntaxError(start, "found \"" + found + "\", expected " + expected + hint);
         }
         return syntaxError(start, "found " + word + ", expected " + expected);
-    }
-
-    /**
-     * Hides a long word in an error message, because the word may be an unquoted encryption key or
-     * password.
-     */
-    private static String redactIfLong(String word) {
-        return word.length() <= 12 ? word : "…";
     }
 
     private SyntaxException syntaxError(int offset, String message) {

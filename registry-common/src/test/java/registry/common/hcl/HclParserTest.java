@@ -93,16 +93,16 @@ class HclParserTest {
             quoteCharacter = '`',
             value = {
                 "`a = `|1|5|`found the end of the input, expected a value`",
-                "`a = 1\n\n  b c`|3|6|`found the end of the input, expected '=' or '{' after \"c\"`",
+                "`a = 1\n\n  b c`|3|6|`found the end of the input, expected '=' or '{' after a name`",
                 "`service {\n name = \"x\"\n`|3|1|`found the end of the input, expected '}'`",
-                "`a = [1 2]`|1|8|`found 2, expected ',' or ']'`",
-                "`a = web`|1|5|`found web, expected a value; strings must be in double quotes`",
+                "`a = [1 2]`|1|8|`found a word, expected ',' or ']'`",
+                "`a = web`|1|5|`found a word, expected a value; strings must be in double quotes`",
                 "`a = \"x\nb = 1`|1|5|`unterminated string`",
                 "`a = \"\\q\"`|1|6|`invalid escape sequence`",
                 "`a = \"\\u12\"`|1|6|`escape sequence has too few digits`",
                 "`}`|1|1|`found '}', expected a name`",
                 "`a b = 1`|1|5|`found '=' after a block label, expected '{'`",
-                "`a = 1x`|1|5|`found 1x, expected a number`",
+                "`a = 1x`|1|5|`invalid number; strings must be in double quotes`",
                 "`/* a`|1|1|`unterminated comment`",
                 "`a = <<EOF\nx`|1|5|`unterminated heredoc: missing the end marker EOF`",
                 "`a = <<\nx`|1|5|`expected a heredoc marker such as <<EOF, then a newline`",
@@ -138,7 +138,7 @@ class HclParserTest {
     void rejectsOverlongNumber() {
         assertThatThrownBy(() -> HclParser.parse("a = " + "1".repeat(500_000)))
                 .isInstanceOf(HclParser.SyntaxException.class)
-                .hasMessage("found …, expected a number");
+                .hasMessage("invalid number; strings must be in double quotes");
     }
 
     /**

@@ -14,7 +14,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
 /**
@@ -52,10 +54,18 @@ final class ConfigDocument {
         } catch (JsonProcessingException e) {
             String line = e.getLocation() == null ? "" : ":" + e.getLocation().getLineNr();
             throw new InvalidConfigException(
-                    "%s%s: %s".formatted(file, line, LogSanitizer.of(e.getOriginalMessage())));
+                    "%s%s: %s".formatted(file, line, LogSanitizer.of(describe(e), 200)));
         } catch (IOException e) {
             throw new InvalidConfigException(file + ": " + DurableFiles.reason(e));
         }
+    }
+
+    /** Omits the indented lines of a YAML error, which quote the file and can show the token. */
+    private static String describe(JsonProcessingException error) {
+        return Json.withoutUnquotedWord(error.getOriginalMessage())
+                .lines()
+                .filter(line -> !line.isEmpty() && !line.startsWith(" "))
+                .collect(Collectors.joining(": "));
     }
 
     /**

@@ -15,6 +15,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
+import registry.common.net.GoUrl;
 
 /**
  * Validates a configuration file against {@code registry-haproxy.schema.json}. That JSON Schema
@@ -70,7 +71,10 @@ public final class ConfigSchema {
         if (!matches(value, rules)) {
             source.addError(
                     path,
-                    "expected " + describeExpected(rules) + ", found " + describeValue(value));
+                    "expected "
+                            + describeExpected(rules)
+                            + ", found "
+                            + describeValue(path, value));
         } else if (value instanceof ObjectNode section) {
             validateKeys(path, section, rules);
             applyDefaults(path, section, rules);
@@ -202,12 +206,20 @@ public final class ConfigSchema {
                 : "a mapping";
     }
 
-    private static String describeValue(JsonNode value) {
+    private static String describeValue(String path, JsonNode value) {
+        // The whole file is one string if the colon after "token" is missing.
+        if ((path.isEmpty() || path.equals("token")) && (value.isTextual() || value.isNumber())) {
+            return value.isNumber() ? "a number" : "other text";
+        }
         return switch (value.getNodeType()) {
             case OBJECT -> value.isEmpty() ? "nothing" : "a mapping";
             case ARRAY -> value.isEmpty() ? "nothing" : "a list";
             case NULL, MISSING -> "nothing";
-            case STRING -> LogSanitizer.quoted(value.textValue());
+            case STRING ->
+                    LogSanitizer.quoted(
+                            path.startsWith("agents")
+                                    ? GoUrl.withoutPassword(value.textValue())
+                                    : value.textValue());
             default -> value.toString();
         };
     }

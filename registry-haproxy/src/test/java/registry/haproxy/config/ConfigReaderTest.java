@@ -230,4 +230,25 @@ class ConfigReaderTest {
                     .isEqualTo(service);
         }
     }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    in.yaml | token: "4711hush
+                    in.yaml | token: "4711hush"x
+                    in.yaml | token: [4711hush
+                    in.yaml | token: 4711 hush
+                    in.yaml | token: 4711
+                    in.yaml | token 4711hush
+                    in.yaml | token: 4711hush: x
+                    in.yaml | agents: http://user:4711hush@a:8500
+                    in.json | {"token": hush4711}
+                    """)
+    void errorNamesLineWithoutQuotingSecret(String file, String text) {
+        assertThatThrownBy(() -> ConfigReader.parse(Path.of(file), text))
+                .hasMessageContaining(file + ":1")
+                .hasMessageNotContainingAny("4711", "hush");
+    }
 }
