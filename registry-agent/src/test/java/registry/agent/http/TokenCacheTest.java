@@ -3,9 +3,12 @@ package registry.agent.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.lang.management.ManagementFactory;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
@@ -25,6 +28,8 @@ class TokenCacheTest {
     /** The token secrets for which the agent has a blocking query in progress. */
     private final Set<String> watched = ConcurrentHashMap.newKeySet();
 
+    private volatile List<String> policies = List.of();
+
     private ApiResponse grant(ServerRequest request) throws InterruptedException {
         if (request.minIndex() > 0) {
             watched.add(request.token());
@@ -37,8 +42,35 @@ class TokenCacheTest {
         String accessor =
                 request.token().equals("valid") ? "accessor" : Authorizer.UNKNOWN_ACCESSOR;
         return ApiResponse.json(
-                        Json.write(new ResolvedToken(accessor, List.of(), DefaultPolicy.WARN, "")))
+                        Json.write(new ResolvedToken(accessor, policies, DefaultPolicy.WARN, "")))
                 .withIndex(1);
+    }
+
+    @Test
+    void tokensWithEqualPoliciesShareTheirMemory() throws Exception {
+        String policy =
+                IntStream.range(0, 1_000)
+                        .mapToObj("key_prefix \"config/app-%d/\" { policy = \"read\" }"::formatted)
+                        .collect(Collectors.joining("\n"));
+        policies = List.of(policy + " #" + "x".repeat(200_000));
+        int tokens = 50;
+        try (var api = new TestApi(TestApi.config("{\"acl\": {\"enabled\": true}}"), this::grant)) {
+            api.http.start();
+            api.send("GET", "/v1/agent/checks?token=first");
+            long before = liveHeapBytes();
+            for (int i = 0; i < tokens; i++) {
+                assertThat(api.send("GET", "/v1/agent/checks?token=" + i).status()).isEqualTo(200);
+            }
+            await().until(() -> watched.size() > tokens);
+
+            // A copy of either the text or the rules would take more than 100 KB per token.
+            await().until(this::liveHeapBytes, bytes -> bytes < before + tokens * 50_000L);
+        }
+    }
+
+    private long liveHeapBytes() {
+        System.gc();
+        return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
     }
 
     @Test

@@ -1,8 +1,11 @@
 package registry.common.acl;
 
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -10,6 +13,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Strings;
+import registry.common.util.Sha256;
 
 /**
  * The combined rules of a set of ACL policies. Instances are immutable. Equal instances make the
@@ -33,12 +37,25 @@ public final class CompiledPolicy {
      */
     private final String warnModeAccessor;
 
-    /** The cached hash code, or 0 if it has not been computed. */
-    private int hash;
+    /** Keeps the source interned. Null if the rules were not compiled from policy texts. */
+    private final @Nullable PolicySource source;
+
+    /** The cached result of {@link #fingerprint}, or null if it has not been computed. */
+    private @Nullable String fingerprint;
+
+    /** Creates a view of a token's rules in warn mode. */
+    private CompiledPolicy(CompiledPolicy enforced, String warnModeAccessor) {
+        this.warnModeAccessor = warnModeAccessor;
+        resources = enforced.resources;
+        source = enforced.source;
+        fingerprint = enforced.fingerprint() + warnModeAccessor;
+    }
 
     private CompiledPolicy(
-            Collection<Rule> rules, AccessLevel defaultAccess, String warnModeAccessor) {
-        this.warnModeAccessor = warnModeAccessor;
+            Collection<Rule> rules, boolean allowByDefault, @Nullable PolicySource source) {
+        this.source = source;
+        warnModeAccessor = "";
+        AccessLevel defaultAccess = allowByDefault ? AccessLevel.WRITE : AccessLevel.DENY;
         resources = Arrays.stream(Resource.values()).map(resource -> new ResourceRules()).toList();
         rules.forEach(rule -> rulesFor(rule.resource()).add(rule));
         for (Resource resource : Resource.values()) {
@@ -55,22 +72,23 @@ public final class CompiledPolicy {
      *     always requires an explicit rule.
      */
     public static CompiledPolicy of(Collection<Rule> rules, boolean allowByDefault) {
-        return new CompiledPolicy(rules, allowByDefault ? AccessLevel.WRITE : AccessLevel.DENY, "");
+        return new CompiledPolicy(rules, allowByDefault, null);
     }
 
     static CompiledPolicy of(ResolvedToken token) {
+        boolean allowByDefault = token.defaultPolicy() == DefaultPolicy.ALLOW;
+        CompiledPolicy enforced = PolicySource.of(token.policies(), allowByDefault).compiled();
+        return token.defaultPolicy() == DefaultPolicy.WARN && !enforced.equals(ALL)
+                ? new CompiledPolicy(enforced, token.accessorId())
+                : enforced;
+    }
+
+    static CompiledPolicy compile(PolicySource source) {
         List<Rule> rules =
-                token.policies().stream()
+                source.texts().stream()
                         .flatMap(text -> Rule.parse(text, name -> {}).stream())
                         .toList();
-        CompiledPolicy enforced = of(rules, token.defaultPolicy() == DefaultPolicy.ALLOW);
-        if (enforced.equals(ALL)) {
-            // Every read compares its policy with ALL, which is cheap only for the same instance.
-            return ALL;
-        }
-        return token.defaultPolicy() == DefaultPolicy.WARN
-                ? new CompiledPolicy(rules, AccessLevel.DENY, token.accessorId())
-                : enforced;
+        return new CompiledPolicy(rules, source.allowByDefault(), source);
     }
 
     private ResourceRules rulesFor(Resource resource) {
@@ -139,23 +157,47 @@ public final class CompiledPolicy {
         return true;
     }
 
+    /**
+     * Returns a short string that is equal exactly for equal instances: the SHA-256 digest of the
+     * rules, followed by the accessor ID in warn mode. Use it in cache keys, where this instance
+     * would keep the rules of deleted tokens in memory.
+     */
+    public String fingerprint() {
+        String result = fingerprint;
+        if (result == null) {
+            MessageDigest digest = Sha256.newDigest();
+            for (ResourceRules rules : resources) {
+                new TreeMap<>(rules.exact()).values().forEach(rule -> digest.update(encode(rule)));
+                rules.prefixes().values().forEach(rule -> digest.update(encode(rule)));
+            }
+            result = HexFormat.of().formatHex(digest.digest());
+            fingerprint = result;
+        }
+        return result;
+    }
+
+    /** Encodes a rule unambiguously. A charset would replace unpaired surrogates in its name. */
+    private static byte[] encode(Rule rule) {
+        ByteBuffer bytes =
+                ByteBuffer.allocate(3 + Integer.BYTES + Character.BYTES * rule.name().length())
+                        .put((byte) rule.resource().ordinal())
+                        .put((byte) rule.access().ordinal())
+                        .put((byte) (rule.prefix() ? 1 : 0))
+                        .putInt(rule.name().length());
+        bytes.asCharBuffer().put(rule.name());
+        return bytes.array();
+    }
+
     @Override
     public boolean equals(@Nullable Object other) {
         return this == other
                 || (other instanceof CompiledPolicy rules
-                        && hashCode() == rules.hashCode()
-                        && warnModeAccessor.equals(rules.warnModeAccessor)
-                        && resources.equals(rules.resources));
+                        && fingerprint().equals(rules.fingerprint()));
     }
 
     @Override
     public int hashCode() {
-        int result = hash;
-        if (result == 0) {
-            result = 31 * resources.hashCode() + warnModeAccessor.hashCode();
-            hash = result;
-        }
-        return result;
+        return fingerprint().hashCode();
     }
 
     private record ResourceRules(Map<String, Rule> exact, NavigableMap<String, Rule> prefixes) {

@@ -16,20 +16,15 @@ public record ResolvedToken(
         List<String> policies,
         DefaultPolicy defaultPolicy,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String expirationTime) {
-    /**
-     * Returns whether the token has expired. Agents use this to check cached tokens, because an
-     * agent that cannot reach the servers does not learn that an expired token has been deleted.
-     */
-    public boolean hasExpired() {
-        return Instant.now().isAfter(expiresAt(expirationTime));
-    }
-
     /** Parses an expiration time. Returns {@link Instant#MAX} for an empty string. */
     public static Instant expiresAt(String expirationTime) {
         return expirationTime.isEmpty() ? Instant.MAX : Instant.parse(expirationTime);
     }
 
-    /** Parses and compiles the policies. This is expensive, so callers should cache the result. */
+    /**
+     * Returns the compiled policies. Compiling is expensive, but is skipped while the result for
+     * any token with the same policies is still referenced.
+     */
     public CompiledPolicy rules() {
         return CompiledPolicy.of(this);
     }

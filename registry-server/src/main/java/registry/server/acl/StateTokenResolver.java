@@ -20,6 +20,8 @@ import registry.common.acl.CompiledPolicy;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.ResolvedToken;
 import registry.common.identity.MembershipView;
+import registry.common.limit.MemoryBudget;
+import registry.common.util.BoundedCache;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.TokenResolver;
 import registry.server.state.Keys;
@@ -35,6 +37,12 @@ public final class StateTokenResolver implements TokenResolver {
 
     private static final int MAX_CACHE_SIZE = 10_000;
 
+    /** The estimated memory of compiled rules, in addition to their share per character. */
+    private static final long RULES_OVERHEAD_BYTES = 2 << 10;
+
+    /** The estimated memory of a policy's text and compiled rules, per character of the text. */
+    private static final long BYTES_PER_POLICY_CHARACTER = 6;
+
     private final String datacenter;
     private final DefaultPolicy defaultPolicy;
     private final Function<String, List<Claim>> nodes;
@@ -44,11 +52,8 @@ public final class StateTokenResolver implements TokenResolver {
      *
      * @param callers the authorizers, keyed by token secret. Node tokens are not cached, because
      *     their permissions also depend on gossip and the catalog.
-     * @param rules the compiled rules, keyed by the uncompiled policies, so that tokens with the
-     *     same policies share one instance
      */
-    private record ResolutionCache(
-            long index, Map<String, Caller> callers, Map<ResolvedToken, CompiledPolicy> rules) {}
+    private record ResolutionCache(long index, Map<String, Caller> callers) {}
 
     private record Caller(Authorizer authorizer, Instant expiresAt) {}
 
@@ -60,7 +65,14 @@ public final class StateTokenResolver implements TokenResolver {
      */
     public record Claim(String node, String nodeId, boolean isTrusted) {}
 
-    private volatile ResolutionCache cache = new ResolutionCache(-1, Map.of(), Map.of());
+    private volatile ResolutionCache cache = new ResolutionCache(-1, Map.of());
+
+    /**
+     * The most recently resolved rules, keyed by their policy texts. These references keep the
+     * rules {@linkplain ResolvedToken#rules compiled} when an ACL change empties {@link #cache}.
+     */
+    private final BoundedCache<List<String>, CompiledPolicy> recentRules =
+            new BoundedCache<>(MemoryBudget.AUXILIARY.bytes());
 
     /**
      * Creates a resolver.
@@ -80,32 +92,32 @@ public final class StateTokenResolver implements TokenResolver {
     public Authorizer resolve(State state, String secret) {
         long index = state.index(SCOPE);
         ResolutionCache current = cache;
-        if (current.index != index
-                || Math.max(current.callers.size(), current.rules.size()) > MAX_CACHE_SIZE) {
-            current =
-                    new ResolutionCache(
-                            index, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
+        if (current.index != index || current.callers.size() > MAX_CACHE_SIZE) {
+            current = new ResolutionCache(index, new ConcurrentHashMap<>());
             cache = current;
         }
         Caller caller = current.callers.get(secret);
         if (caller == null || Instant.now().isAfter(caller.expiresAt)) {
             AclToken token = token(state, secret);
-            // Omit the accessor ID so that tokens with the same policies share their compiled
-            // rules. Only the "warn" default policy needs the ID, to record which token would be
-            // denied.
-            String accessor = defaultPolicy == DefaultPolicy.WARN ? token.accessorId() : "";
-            CompiledPolicy rules =
-                    current.rules.computeIfAbsent(
-                            grant(state, token, accessor, ""), ResolvedToken::rules);
             caller =
                     new Caller(
-                            new Authorizer(token.accessorId(), rules),
+                            new Authorizer(token.accessorId(), compile(grant(state, token))),
                             ResolvedToken.expiresAt(token.expirationTime()));
             if (secret.isEmpty() || secret.equals(token.secretId())) {
                 current.callers.put(secret, caller);
             }
         }
         return caller.authorizer;
+    }
+
+    private CompiledPolicy compile(ResolvedToken token) {
+        CompiledPolicy rules = token.rules();
+        long characters = token.policies().stream().mapToLong(String::length).sum();
+        recentRules.put(
+                token.policies(),
+                rules,
+                RULES_OVERHEAD_BYTES + BYTES_PER_POLICY_CHARACTER * characters);
+        return rules;
     }
 
     /**
@@ -129,8 +141,15 @@ public final class StateTokenResolver implements TokenResolver {
      *     other default policy
      */
     ResolvedToken grant(State state, String secret) {
-        AclToken token = token(state, secret);
-        return grant(state, token, token.accessorId(), token.expirationTime());
+        return grant(state, token(state, secret));
+    }
+
+    /**
+     * Returns the index at which the token itself was last written, regardless of its roles and
+     * policies. Throws like {@link #grant(State, String)}.
+     */
+    long modifyIndex(State state, String secret) {
+        return token(state, secret).modifyIndex();
     }
 
     private AclToken token(State state, String secret) {
@@ -223,11 +242,10 @@ public final class StateTokenResolver implements TokenResolver {
         return AclTables.digest(secret);
     }
 
-    private ResolvedToken grant(
-            State state, AclToken token, String accessorId, String expirationTime) {
+    private ResolvedToken grant(State state, AclToken token) {
         List<String> texts =
                 policies(state, token).stream().map(AclPolicy::rules).distinct().sorted().toList();
-        return new ResolvedToken(accessorId, texts, defaultPolicy, expirationTime);
+        return new ResolvedToken(token.accessorId(), texts, defaultPolicy, token.expirationTime());
     }
 
     /**

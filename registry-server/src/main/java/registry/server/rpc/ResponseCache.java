@@ -12,13 +12,13 @@ import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
 
 /**
- * A cache of responses, keyed by the request and the caller's ACL rules. An entry is valid while
- * the index of its {@link ReadPlan} is unchanged. Both requests and responses count toward the size
- * limit in bytes.
+ * A cache of responses, keyed by the request and the {@linkplain CompiledPolicy#fingerprint
+ * fingerprint} of the caller's ACL rules. An entry is valid while the index of its {@link ReadPlan}
+ * is unchanged. Both requests and responses count toward the size limit in bytes.
  */
 public final class ResponseCache {
     private record Key(
-            RpcRoute route, String name, Map<String, List<String>> params, CompiledPolicy rules) {}
+            RpcRoute route, String name, Map<String, List<String>> params, String fingerprint) {}
 
     private record Entry(long index, ApiResponse response) {}
 
@@ -53,7 +53,7 @@ public final class ResponseCache {
     }
 
     void put(ServerRequest request, CompiledPolicy rules, long index, ApiResponse response) {
-        long bytes = request.heapBytes() + response.body().length;
+        long bytes = request.heapBytes() + rules.fingerprint().length() + response.body().length;
         // The body is not part of the key, so a query with a body is never cached.
         if (bytes <= maxEntryBytes && !request.route().has(RouteFlag.QUERY_BODY)) {
             ApiResponse cached =
@@ -80,6 +80,6 @@ public final class ResponseCache {
     }
 
     private static Key key(ServerRequest request, CompiledPolicy rules) {
-        return new Key(request.route(), request.name(), request.params(), rules);
+        return new Key(request.route(), request.name(), request.params(), rules.fingerprint());
     }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -75,6 +76,25 @@ final class StateTokenResolverTest {
             assertThat(tokens.resolve(state, "secret").accessor())
                     .isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
         });
+    }
+
+    @Test
+    void unrelatedChangeDoesNotCompileRulesAgain() {
+        var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
+        var identity = new AclGrants.NodeIdentity("unaffected", "dc1");
+        var grants = new AclGrants(List.of(), List.of(), List.of(identity), List.of());
+        var tx = new Tx(State.empty(), 1, 1);
+        AclTables.put(tx, AclTables.newToken("a", "secret", "", grants, ""), 0);
+        State state = tx.after();
+        var rules = new WeakReference<>(tokens.resolve(state, "secret").rules());
+
+        tx = new Tx(state, 2, 2);
+        AclTables.put(tx, AclTables.newToken("b", "other", "", AclGrants.NONE, ""), 0);
+        state = tx.after();
+        assertThat(tokens.resolve(state, "other").accessor()).isEqualTo("b");
+        System.gc();
+
+        assertThat(tokens.resolve(state, "secret").rules()).isSameAs(rules.get());
     }
 
     private static State withToken(Instant expiresAt) {

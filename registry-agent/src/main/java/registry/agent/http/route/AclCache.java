@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.MessageDigest;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -62,6 +63,7 @@ public final class AclCache {
 
     /**
      * The memory of a token: its secret, typical rules and the blocking query that refreshes it.
+     * Tokens with the same policies share their rules.
      */
     private static final int TOKEN_BYTES = 8 << 10;
 
@@ -231,7 +233,7 @@ public final class AclCache {
     private synchronized void evictIfFull() {
         while (tokens.size() >= MAX_TOKENS) {
             List<CachedToken> unconfirmed =
-                    tokens.values().stream().filter(token -> !token.isConfirmed()).toList();
+                    tokens.values().stream().filter(token -> !token.confirmed).toList();
             (unconfirmed.size() > MAX_TOKENS / 4 ? unconfirmed : tokens.values())
                     .stream()
                             .min(Comparator.comparingLong(token -> token.lastUsedNanos))
@@ -325,7 +327,13 @@ public final class AclCache {
         private final AtomicBoolean started = new AtomicBoolean();
         private final FutureTask<Boolean> refreshTask = new FutureTask<>(this::refreshLoop, true);
         private volatile @Nullable Authorizer authorizer;
-        private volatile @Nullable ResolvedToken resolvedToken;
+
+        /** Whether the servers have resolved the secret to an existing token. */
+        private volatile boolean confirmed;
+
+        /** Checked locally, because unreachable servers cannot report that a token has expired. */
+        private volatile Instant expiresAt = Instant.MAX;
+
         private volatile boolean serversUnreachable;
         private volatile long lastUsedNanos = System.nanoTime();
 
@@ -339,11 +347,6 @@ public final class AclCache {
             }
         }
 
-        boolean isConfirmed() {
-            ResolvedToken token = resolvedToken;
-            return token != null && !token.accessorId().equals(Authorizer.UNKNOWN_ACCESSOR);
-        }
-
         void evict() {
             tokens.remove(secret, this);
             refreshTask.cancel(true);
@@ -355,8 +358,7 @@ public final class AclCache {
 
         @Nullable Authorizer currentAuthorizer() {
             lastUsedNanos = System.nanoTime();
-            ResolvedToken token = resolvedToken;
-            if (token != null && token.hasExpired()) {
+            if (Instant.now().isAfter(expiresAt)) {
                 return null;
             }
             if (serversUnreachable) {
@@ -380,12 +382,7 @@ public final class AclCache {
             try {
                 while (System.nanoTime() - lastUsedNanos < IDLE_TIMEOUT_NANOS) {
                     try {
-                        ApiResponse response = read(secret, index);
-                        ResolvedToken resolved = Json.read(response.body(), ResolvedToken.class);
-                        resolvedToken = resolved;
-                        authorizer = new Authorizer(resolved.accessorId(), resolved.rules());
-                        serversUnreachable = false;
-                        index = response.index();
+                        index = refresh(index);
                         firstResolution.complete(true);
                     } catch (ApiException e) {
                         if (!handleRefreshFailure(e)) {
@@ -406,6 +403,18 @@ public final class AclCache {
                 // The thread is interrupted when the token is evicted or the agent shuts down.
             }
             tokens.remove(secret, this);
+        }
+
+        /** Applies the next response from the servers, and returns its index. */
+        private long refresh(long index) throws InterruptedException {
+            ApiResponse response = read(secret, index);
+            // The policy texts are not stored here, because each token would have its own copy.
+            ResolvedToken resolved = Json.read(response.body(), ResolvedToken.class);
+            confirmed = !resolved.accessorId().equals(Authorizer.UNKNOWN_ACCESSOR);
+            expiresAt = ResolvedToken.expiresAt(resolved.expirationTime());
+            authorizer = new Authorizer(resolved.accessorId(), resolved.rules());
+            serversUnreachable = false;
+            return response.index();
         }
 
         /**

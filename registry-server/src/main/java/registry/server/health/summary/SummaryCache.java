@@ -6,7 +6,6 @@ import java.util.Map;
 import java.util.function.Supplier;
 import registry.api.HealthSummary;
 import registry.common.acl.Authorizer;
-import registry.common.acl.CompiledPolicy;
 import registry.common.task.Clock;
 import registry.common.util.LruMap;
 
@@ -15,7 +14,7 @@ final class SummaryCache {
     /** The time for which a summary is reused while the state is unchanged. */
     private static final Duration TTL = Duration.ofMillis(500);
 
-    private record Key(CompiledPolicy rules, String service) {}
+    private record Key(String fingerprint, String service) {}
 
     private record Entry(long index, long createdAtNanos, HealthSummary summary) {}
 
@@ -30,7 +29,7 @@ final class SummaryCache {
 
     HealthSummary get(
             long index, Authorizer caller, String service, Supplier<HealthSummary> compute) {
-        var key = new Key(caller.rules(), service);
+        var key = new Key(caller.rules().fingerprint(), service);
         Entry entry;
         synchronized (entries) {
             entry = entries.get(key);

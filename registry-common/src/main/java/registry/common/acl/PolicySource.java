@@ -1,0 +1,70 @@
+package registry.common.acl;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.lang.ref.WeakReference;
+import java.util.List;
+import java.util.Map;
+import java.util.WeakHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The policy texts from which a {@link CompiledPolicy} is compiled. Instances are interned, so that
+ * tokens with the same policies share one result. The result refers back to its source, so both
+ * stay interned for exactly as long as the result is in use. This class is thread-safe.
+ */
+final class PolicySource {
+    @GuardedBy("itself")
+    private static final Map<PolicySource, WeakReference<PolicySource>> INTERNED =
+            new WeakHashMap<>();
+
+    private final List<String> texts;
+    private final boolean allowByDefault;
+
+    @GuardedBy("this")
+    private @Nullable CompiledPolicy compiled;
+
+    private PolicySource(List<String> texts, boolean allowByDefault) {
+        this.texts = List.copyOf(texts);
+        this.allowByDefault = allowByDefault;
+    }
+
+    static PolicySource of(List<String> texts, boolean allowByDefault) {
+        var source = new PolicySource(texts, allowByDefault);
+        synchronized (INTERNED) {
+            WeakReference<PolicySource> reference = INTERNED.get(source);
+            PolicySource existing = reference == null ? null : reference.get();
+            if (existing != null) {
+                return existing;
+            }
+            INTERNED.put(source, new WeakReference<>(source));
+            return source;
+        }
+    }
+
+    List<String> texts() {
+        return texts;
+    }
+
+    boolean allowByDefault() {
+        return allowByDefault;
+    }
+
+    synchronized CompiledPolicy compiled() {
+        if (compiled == null) {
+            compiled = CompiledPolicy.compile(this);
+        }
+        return compiled;
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof PolicySource source
+                && allowByDefault == source.allowByDefault
+                && texts.equals(source.texts);
+    }
+
+    @Override
+    public int hashCode() {
+        return 31 * texts.hashCode() + Boolean.hashCode(allowByDefault);
+    }
+}
