@@ -515,9 +515,18 @@ public record AclEndpoint(
         return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());
     }
 
-    /** Resolves the request's token to a {@link registry.common.acl.ResolvedToken} for an agent. */
+    /**
+     * Resolves the request's token to a {@link registry.common.acl.ResolvedToken} for an agent.
+     * Agents keep one such query open per token, so unrelated ACL changes must not end it. The
+     * index covers only the token itself, because every blocking query also ends when its caller's
+     * rules change.
+     */
     private ReadPlan grant(ServerRequest request) {
-        return read(TokenResolver.SCOPE, (state, _) -> tokens.grant(state, request.token()));
+        return ReadPlan.of(
+                        List.of(TokenResolver.SCOPE),
+                        state -> tokens.modifyIndex(state, request.token()),
+                        (state, _) -> tokens.grant(state, request.token()))
+                .uncached();
     }
 
     private ReadPlan source(ServerRequest request) {

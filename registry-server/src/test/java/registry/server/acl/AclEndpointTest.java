@@ -25,6 +25,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AclGrants;
 import registry.api.AclGrants.Link;
 import registry.api.AclPolicy;
@@ -300,6 +302,40 @@ final class AclEndpointTest {
         delete("token", accessor(token).toUpperCase(Locale.ROOT));
 
         assertRejected("ACL not found", () -> grant(secret(token)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"policy", "role", "token", "no policy", "no role", "no token"})
+    void agentIsNotifiedOnlyOfChangesThatAffectItsToken(String change) {
+        String policy = policy("app", READ_APP).path("ID").asText();
+        String role = role("app", policies("app")).path("ID").asText();
+        JsonNode token =
+                write("PUT /v1/acl/token", "", Map.of("Roles", List.of(Map.of("ID", role))));
+        String route = AclEndpoint.GRANT.name();
+        String caller = "token=" + secret(token);
+        long index = test.index(route, "", caller);
+        TestServer.Pending pending = test.startBlockingQuery(route, "", index, caller);
+
+        policy("unrelated", READ_APP);
+        delete("token", accessor(create(token("", policies("app")))));
+        switch (change) {
+            case "policy" -> policy(policy, "app", "");
+            case "role" -> write("PUT /v1/acl/role/", role, Map.of("Name", "app"));
+            case "token" -> update(token, token("", AclGrants.NONE));
+            case "no policy" -> delete("policy", policy);
+            case "no role" -> delete("role", role);
+            default -> delete("token", accessor(token));
+        }
+
+        // The second query stands for an agent that was between two queries during the change.
+        for (var query : List.of(pending, test.startBlockingQuery(route, "", index, caller))) {
+            if (change.equals("no token")) {
+                assertThatThrownBy(() -> TestServer.get(query))
+                        .hasMessageContaining("ACL not found");
+            } else {
+                assertThat(TestServer.get(query).body()).asString(UTF_8).doesNotContain("app/");
+            }
+        }
     }
 
     private String grant(String secret) {
