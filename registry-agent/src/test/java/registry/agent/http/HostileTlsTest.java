@@ -7,9 +7,12 @@ import static registry.testsupport.Waits.WAIT_MILLIS;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.FutureTask;
@@ -18,6 +21,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import jdk.net.ExtendedSocketOptions;
 import org.eclipse.jetty.io.Connection;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
@@ -192,6 +196,24 @@ final class HostileTlsTest {
 
         var sessions = listeners.certificates().context().getServerSessionContext();
         assertThat(Collections.list(sessions.getIds())).hasSize(1);
+    }
+
+    /** The first probe may be due when the loss starts, and the kernel gives up after the last. */
+    @Test
+    void keepaliveToleratesPacketLossButDetectsVanishedClient() throws Exception {
+        try (var wire = new Wire(handshake(connect(), _ -> {}))) {
+            assertResponds(wire);
+            var https = List.of(server.getConnectors()).getLast();
+            var endPoint = https.getConnectedEndPoints().iterator().next();
+            var channel = (SocketChannel) endPoint.getTransport();
+            int idle = channel.getOption(ExtendedSocketOptions.TCP_KEEPIDLE);
+            int interval = channel.getOption(ExtendedSocketOptions.TCP_KEEPINTERVAL);
+            int probes = channel.getOption(ExtendedSocketOptions.TCP_KEEPCOUNT);
+
+            assertThat(channel.getOption(StandardSocketOptions.SO_KEEPALIVE)).isTrue();
+            assertThat(interval * (probes - 1)).as("tolerated seconds of loss").isGreaterThan(45);
+            assertThat(idle + interval * probes).as("seconds until detection").isEqualTo(150);
+        }
     }
 
     /** On a TLS 1.3 connection, {@code startHandshake} requests a key update. */

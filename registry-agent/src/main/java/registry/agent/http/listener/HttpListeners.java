@@ -43,11 +43,15 @@ public final class HttpListeners implements AutoCloseable {
 
     private static final int MAX_HTTP2_HEADER_BYTES = 32 << 10;
 
-    /** The idle time before the first TCP keepalive probe. */
-    private static final int KEEPALIVE_IDLE_SECONDS = 2;
+    /**
+     * The idle time before the first TCP keepalive probe. The three keepalive values are Go's
+     * defaults, which Consul uses. Lower ones would end a blocking query during a short packet
+     * loss. Its client would not notice, because the reset is lost too.
+     */
+    private static final int KEEPALIVE_IDLE_SECONDS = 15;
 
-    private static final int KEEPALIVE_INTERVAL_SECONDS = 1;
-    private static final int KEEPALIVE_PROBES = 3;
+    private static final int KEEPALIVE_INTERVAL_SECONDS = 15;
+    private static final int KEEPALIVE_PROBES = 9;
 
     private final Server server;
     private final AgentConfig config;
