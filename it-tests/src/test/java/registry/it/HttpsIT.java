@@ -3,16 +3,25 @@ package registry.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 /**
  * Tests an agent that is reachable only over HTTPS and a Unix socket, configured as in
@@ -51,15 +60,7 @@ final class HttpsIT {
                                                 "a",
                                                 "args",
                                                 List.of("sh", "-c", "cat >> " + watched))))
-                        .with(
-                                "ports",
-                                Map.of(
-                                        "http", ports[0],
-                                        "dns", ports[1],
-                                        "serf_lan", ports[2],
-                                        "server", ports[3],
-                                        "serf_wan", ports[4],
-                                        "https", ports[5]));
+                        .with("ports", portKeys(ports));
         try (AgentProcess agent = setup.prepare();
                 var local = new RegistryClient(RegistryClient.socket(socket), null)) {
             agent.spawn();
@@ -88,6 +89,55 @@ final class HttpsIT {
             assertThat(rejected.err())
                     .contains("client certificate", "-client-cert", "-client-key");
         }
+    }
+
+    /** The JDK renews its TLS 1.3 keys after 2^37 bytes. This test lowers that limit to 2^18. */
+    @Test
+    void connectionSurvivesKeyUpdatesOfTheAgent(@TempDir Path directory) throws Exception {
+        Path security =
+                Files.writeString(
+                        directory.resolve("java.security"),
+                        "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^18, ChaCha20-Poly1305 KeyUpdate 2^18");
+        Certificates certificates = Certificates.in(directory);
+        int[] ports = Ports.free(6);
+        var setup =
+                certificates
+                        .addTo(AgentProcess.agent())
+                        .with("verify_incoming_https", false)
+                        .ports(Arrays.copyOf(ports, 5))
+                        .with("ports", portKeys(ports))
+                        .environment(
+                                "REGISTRY_JAVA_OPTS", "-Djava.security.properties=" + security);
+        var ca = new TlsFile("ca", certificates.ca());
+        SSLContext tls = new TlsFiles(ca, null, null).load(TlsFiles.Trust.CA).context();
+        var key =
+                HttpRequest.newBuilder(
+                        URI.create("https://127.0.0.1:" + ports[5] + "/v1/kv/a?raw"));
+        String value = "x".repeat(100_000);
+        HttpRequest upload = key.copy().PUT(BodyPublishers.ofString(value)).build();
+        try (AgentProcess _ = setup.start()) {
+            for (HttpClient.Version version : HttpClient.Version.values()) {
+                try (var client =
+                        HttpClient.newBuilder().version(version).sslContext(tls).build()) {
+                    for (int n = 0; n < 8; n++) {
+                        assertThat(client.send(upload, BodyHandlers.ofString()).statusCode())
+                                .isEqualTo(200);
+                        assertThat(client.send(key.build(), BodyHandlers.ofString()).body())
+                                .isEqualTo(value);
+                    }
+                }
+            }
+        }
+    }
+
+    private static Map<String, Integer> portKeys(int[] ports) {
+        return Map.of(
+                "http", ports[0],
+                "dns", ports[1],
+                "serf_lan", ports[2],
+                "server", ports[3],
+                "serf_wan", ports[4],
+                "https", ports[5]);
     }
 
     private static Launcher.Result registry(Map<String, String> variables, String... args) {

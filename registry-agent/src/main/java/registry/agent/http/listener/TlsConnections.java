@@ -82,8 +82,10 @@ final class TlsConnections extends SslConnectionFactory {
             if (isHandshake) {
                 excessBytes.addAndGet(result.bytesConsumed());
             }
+            // After application data, NEED_WRAP means that the JDK has started a key update itself.
             needsReply =
                     result.getStatus() == SSLEngineResult.Status.OK
+                            && result.bytesProduced() == 0
                             && result.getHandshakeStatus() == NEED_WRAP
                             && engine.getHandshakeSession() == null;
             return result;
