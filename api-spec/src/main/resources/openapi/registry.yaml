@@ -665,7 +665,7 @@ paths:
         Not in Consul. Returns recent changes, newest first. A change is recorded when a check changes status, when a
         service is registered or deregistered, and when a node fails or recovers. Leader elections and changes of
         each service's state in the health summary are also recorded.
-        The servers keep at most 100 changes per check or service state and 20,000 in total, and discard the oldest first.
+        The servers keep at most 100 changes per check or service state and the last 20,000 in total, plus up to 2,000 older changes on which the health summary depends.
 
         Required ACL: `node:read` and `service:read`. The state of a service covers all of its nodes, so those changes
         require `node:read` from a `node_prefix ""` rule.

@@ -3,6 +3,7 @@ package registry.server.catalog;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.SortedMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
@@ -11,10 +12,14 @@ import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.server.state.Deterministic;
 import registry.server.state.Keys;
+import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** The table of the most recent health changes in the cluster, in Raft log order. */
+/**
+ * The table of the most recent health changes in the cluster, in Raft log order. {@code
+ * HistoryRetention} limits its total size.
+ */
 @Deterministic
 public final class HealthHistoryTable {
     /**
@@ -22,8 +27,6 @@ public final class HealthHistoryTable {
      * history of other checks.
      */
     static final int MAX_PER_CHECK = 100;
-
-    static final int MAX_CHANGES = 20_000;
 
     /**
      * The maximum combined length of the names and IDs in one history entry. An entry that exceeds
@@ -44,6 +47,11 @@ public final class HealthHistoryTable {
                     "health-history", HealthChange.class, HealthChange::id, List.of(BY_SUBJECT));
 
     private HealthHistoryTable() {}
+
+    /** Returns the {@link HealthChange#SERVICE_STATE} entries of a service by ID, oldest first. */
+    public static SortedMap<String, HealthChange> states(StateView state, String service) {
+        return state.table(CHANGES).group(BY_SUBJECT, stateSubject(service));
+    }
 
     /**
      * Records a change in the status of a check. A new check is recorded in only two cases:
@@ -134,7 +142,7 @@ public final class HealthHistoryTable {
      * wrong clock wrote, does not have this effect.
      */
     static void recordServiceState(Tx tx, CatalogOp.StateChange change) {
-        var entries = tx.table(CHANGES).group(BY_SUBJECT, stateSubject(change.service()));
+        var entries = states(tx, change.service());
         HealthChange latest = entries.isEmpty() ? null : entries.get(entries.lastKey());
         Instant now = tx.wallClock();
         if (latest != null
@@ -208,10 +216,6 @@ public final class HealthHistoryTable {
         var subjectChanges = tx.table(CHANGES).group(BY_SUBJECT, subject(change));
         if (subjectChanges.size() > MAX_PER_CHECK) {
             tx.delete(CHANGES, subjectChanges.firstKey());
-        }
-        var all = tx.table(CHANGES).rows();
-        if (all.size() > MAX_CHANGES) {
-            tx.delete(CHANGES, all.firstKey());
         }
         tx.bumpIndex(IndexKeys.HISTORY);
     }

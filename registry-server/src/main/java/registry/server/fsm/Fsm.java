@@ -16,6 +16,7 @@ import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
 import registry.server.dedup.DedupOp;
 import registry.server.feature.TableSpec;
+import registry.server.health.HistoryRetention;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
 import registry.server.raft.StateMachine;
@@ -169,6 +170,7 @@ public final class Fsm implements StateMachine {
         try {
             Object result = CommandCodec.op(command).apply(tx);
             tx.applyCascades();
+            HistoryRetention.apply(tx);
             return result;
         } catch (ApiException rejection) {
             tx.undo();

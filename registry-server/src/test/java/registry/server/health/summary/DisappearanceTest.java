@@ -8,24 +8,32 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Gatherers;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.HealthChange;
+import registry.api.HealthChange.Code;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.Symptom;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogOp;
+import registry.server.catalog.HealthHistoryTable;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
+import registry.server.health.HistoryRetention;
 import registry.server.kv.KvTable;
 
 /** Tests how the summary and the history treat services, nodes and HAProxies that disappear. */
@@ -339,6 +347,100 @@ class DisappearanceTest {
         assertThat(problems()).isEmpty();
     }
 
+    @Test
+    @Tag("verify")
+    void unrelatedHistoryChangesNoProblem() {
+        List<String> services = IntStream.range(0, 120).mapToObj(n -> "s" + n).toList();
+        publish("lb1", "", true, services.subList(0, services.size() / 2));
+        var random = new Random(1);
+        for (int step = 0; step < 5; step++) {
+            HealthEvaluator evaluation = evaluator();
+            List<Problem> problems = evaluation.evaluate(List.of()).problems();
+            for (String name : services) {
+                switch (random.nextInt(6)) {
+                    case 0 -> register(name, name, "passing");
+                    case 1 -> register(name, name, "critical");
+                    case 2 -> deregister(name, name);
+                    case 3 -> removeNode(name);
+                    default ->
+                            problems.stream()
+                                    .filter(each -> each.dismissible() && each.name().equals(name))
+                                    .forEach(each ->
+                                            recorder.dismiss(
+                                                    each.id(), evaluation, problems, now()));
+                }
+            }
+            record();
+        }
+        // Dismiss failed requests of a service whose state changes afterward.
+        register("a", "web", "passing");
+        publishFailures("null", now());
+        dismiss("service:web");
+        for (String status : List.of("critical", "passing")) {
+            register("a", "web", status);
+            record();
+        }
+        // Lose a load balancer together with its node.
+        register("a", "shop", "passing");
+        publish("lb2", "\"stopped\":true,\"serving\":true,", false, List.of("shop"));
+        removeNode("lb2");
+
+        // The second round shows that problems expire on time, and stay expired.
+        for (Duration age : List.of(Duration.ofHours(1), OVER_A_DAY)) {
+            elapsed = age;
+            record();
+            List<String> before = diagnosis();
+
+            addStates("job-" + age + "-", HistoryRetention.MAX_RECENT, null);
+
+            assertThat(diagnosis()).isEqualTo(before);
+            assertThat(before.toString().contains("no_instances"))
+                    .isEqualTo(!age.equals(OVER_A_DAY));
+        }
+    }
+
+    /** Returns what the problems say, and what decides whether they send a notification. */
+    private List<String> diagnosis() {
+        return summary().problems().stream()
+                .map(each ->
+                        List.of(
+                                        each.id(),
+                                        each.kind().jsonValue(),
+                                        each.state(),
+                                        each.services(),
+                                        each.symptoms().stream().anyMatch(Symptom::outage))
+                                .toString())
+                .sorted()
+                .toList();
+    }
+
+    @Test
+    @Tag("verify")
+    void retainsLimitedNumberOfEntriesThatAreStillNeeded() {
+        int limit = HistoryRetention.MAX_RETAINED;
+        addStates("oldest", 1, Code.DISMISSED);
+        addStates("old", 1, Code.DISMISSED);
+        addStates("returned", 10, Code.DISMISSED);
+        addStates("dismissed", limit - 11, Code.DISMISSED);
+        addStates("newest", 10, Code.DISMISSED);
+        addStates("job", HistoryRetention.MAX_RECENT - 20, null);
+        addStates("returned", 10, null);
+        addStates("last", 10, null);
+
+        var entries = test.state().table(HealthHistoryTable.CHANGES).rows().values();
+        assertThat(entries.size()).isEqualTo(HistoryRetention.MAX_RECENT + limit);
+        assertThat(entries.stream().limit(2).map(HealthChange::serviceName))
+                .containsExactly("old0", "dismissed0");
+    }
+
+    /** Records that the services {@code PREFIX0}, {@code PREFIX1} and so on are gone. */
+    private void addStates(String prefix, int count, Code code) {
+        IntStream.range(0, count)
+                .mapToObj(n -> new CatalogOp.StateChange(prefix + n, "", now(), "" + code, code))
+                .gather(Gatherers.windowFixed(1_000))
+                .forEach(batch -> proposer.propose(new CatalogOp.RecordServiceStates(batch)));
+    }
+
     private Instant now() {
         return Instant.now().plus(elapsed);
     }
@@ -420,13 +522,19 @@ class DisappearanceTest {
 
     /** Publishes the report of an HAProxy that routes to {@code web}. */
     private void publish(String node, String fields, boolean isLocked) {
+        publish(node, fields, isLocked, List.of("web"));
+    }
+
+    private void publish(String node, String fields, boolean isLocked, List<String> services) {
+        List<String> backends =
+                services.stream().map("{\"service\":\"%s\",\"up\":1}"::formatted).toList();
         setNode(node, "passing");
         String key = "registry-haproxy/" + node + "/x";
         String report =
                 """
-                {"node":"%s",%s"inSync":true,"reportedAt":"%s","services":[{"service":"web","up":1}]}
+                {"node":"%s",%s"inSync":true,"reportedAt":"%s","services":%s}
                 """
-                        .formatted(node, fields, now());
+                        .formatted(node, fields, now(), backends);
         test.put(key, report);
         if (isLocked) {
             String session =
