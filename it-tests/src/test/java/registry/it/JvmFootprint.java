@@ -19,24 +19,30 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The resources that an agent still uses after a full garbage collection. */
-record JvmFootprint(long heapKib, long directKib, long descriptors) {
+public record JvmFootprint(long heapKib, long directKib, long descriptors) {
     /** The option that the agent needs in {@code REGISTRY_JAVA_OPTS}. */
     static final String JVM_OPTION = "-XX:NativeMemoryTracking=summary";
 
     private static final Pattern HEAP = Pattern.compile("used (\\d+)K");
+    private static final Pattern HISTOGRAM_TOTAL = Pattern.compile("\\nTotal +\\d+ +(\\d+)");
     private static final Pattern DIRECT = Pattern.compile("Other \\(reserved=(\\d+)KB");
 
     /** The processes in which {@code jcmd} has opened the attach socket. */
     private static final Set<Long> ATTACHED = ConcurrentHashMap.newKeySet();
 
     static JvmFootprint of(AgentProcess agent) throws IOException {
-        jcmd(agent, "GC.run");
+        jcmd(agent.pid(), "GC.run");
         try (Stream<Path> open = Files.list(Path.of("/proc/" + agent.pid() + "/fd"))) {
             return new JvmFootprint(
-                    find(HEAP, jcmd(agent, "GC.heap_info")),
-                    find(DIRECT, jcmd(agent, "VM.native_memory summary")),
+                    find(HEAP, jcmd(agent.pid(), "GC.heap_info")),
+                    find(DIRECT, jcmd(agent.pid(), "VM.native_memory summary")),
                     open.count());
         }
+    }
+
+    /** Returns the size of the live objects in any JVM. This needs no JVM option. */
+    public static long liveHeapBytes(long pid) throws IOException {
+        return find(HISTOGRAM_TOTAL, jcmd(pid, "GC.class_histogram"));
     }
 
     private static long find(Pattern pattern, String output) {
@@ -46,13 +52,12 @@ record JvmFootprint(long heapKib, long directKib, long descriptors) {
     }
 
     /** Runs a command through the JVM's attach socket, which saves starting a JVM for each. */
-    private static String jcmd(AgentProcess agent, String command) throws IOException {
-        Path socket = Path.of("/tmp/.java_pid" + agent.pid());
-        if (ATTACHED.add(agent.pid())) {
+    private static String jcmd(long pid, String command) throws IOException {
+        Path socket = Path.of("/tmp/.java_pid" + pid);
+        if (ATTACHED.add(pid)) {
             String jcmd = System.getProperty("java.home") + "/bin/jcmd";
             Launcher.Result result =
-                    Launcher.run(
-                            List.of(jcmd, Long.toString(agent.pid()), "VM.uptime"), Map.of(), "");
+                    Launcher.run(List.of(jcmd, Long.toString(pid), "VM.uptime"), Map.of(), "");
             assertThat(result.exit()).as(result.all()).isZero();
         }
         try (var channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {

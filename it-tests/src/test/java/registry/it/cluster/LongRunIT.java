@@ -21,6 +21,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -35,10 +37,11 @@ import registry.it.Ports;
 import registry.it.Soak;
 
 /**
- * Checks for resource leaks. Runs three servers, two client agents, HAProxy and {@code
- * registry-haproxy} while keys, registrations, sessions and check results change continuously.
- * After a warm-up, the resource usage of each process must not grow beyond a tolerance. No request
- * may fail. The samples are written to {@code target/long-run.csv}.
+ * Checks for resource leaks. Runs three servers and two client agents with ACLs, HAProxy and {@code
+ * registry-haproxy}. Keys, registrations, sessions and check results change continuously, and a
+ * {@link JobWorkload} creates and deletes new objects. After a warm-up, the resource usage of each
+ * process must not grow beyond a tolerance. No request may fail. The samples are written to {@code
+ * target/long-run.csv}.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
@@ -48,6 +51,9 @@ final class LongRunIT {
     /** A shorter run would end during the warm-up, with too few samples to compare. */
     private static final Duration LENGTH =
             Collections.max(List.of(Soak.LENGTH, Duration.ofMinutes(12)));
+
+    private static final int SAMPLES = 24;
+    private static final String TOKEN = "manager";
 
     @TempDir private Path tempDir;
 
@@ -59,24 +65,36 @@ final class LongRunIT {
     @Test
     void resourceUsageStaysFlatUnderContinuousLoad() throws Exception {
         var usage = new ResourceUsage();
-        try (Cluster cluster = Cluster.of(3).clients(2).onLoopback().start()) {
+        try (Cluster cluster = startCluster()) {
+            fillHistory(cluster.awaitLeader());
             Process registryHaproxy = startHaproxy(cluster);
             try {
                 for (Node node : cluster.nodes()) {
-                    usage.watch(node.name(), node.agent().pid(), node.agent().dataDir());
+                    String name = (node.isServer() ? "server " : "client ") + node.name();
+                    usage.watch(name, node.agent().pid(), true, node.agent().dataDir());
                 }
-                usage.watch("registry-haproxy", registryHaproxy.pid(), tempDir.resolve("data"));
+                usage.watch(
+                        "registry-haproxy", registryHaproxy.pid(), true, tempDir.resolve("data"));
                 long haproxy = registryHaproxy.children().findFirst().orElseThrow().pid();
-                usage.watch("haproxy", haproxy, tempDir.resolve("none"));
+                usage.watch("haproxy", haproxy, false, tempDir.resolve("none"));
                 startLoad(cluster);
-                var _ = scheduler.scheduleAtFixedRate(() -> sample(usage), 0, 30, TimeUnit.SECONDS);
+                scheduleEvery(
+                        LENGTH.toMillis() / SAMPLES,
+                        "sample",
+                        _ -> {
+                            usage.takeSample();
+                            // Rewrite the file, so that an aborted run keeps its measurements.
+                            usage.write(Path.of("target/long-run.csv"));
+                        });
                 Awaitility.await()
                         .pollInterval(Duration.ofSeconds(1))
-                        .atMost(LENGTH.plusMinutes(1))
+                        .atMost(LENGTH.multipliedBy(2))
                         .failFast(() ->
                                 !cluster.unexpectedlyExitedNodes().isEmpty()
                                         || !registryHaproxy.isAlive())
-                        .until(() -> usage.elapsed().compareTo(LENGTH) >= 0);
+                        .until(() -> usage.sampleCount() >= SAMPLES);
+                System.out.printf(
+                        "long run: leader %s%n%s", cluster.awaitLeader().name(), usage.report());
             } finally {
                 // Wait for the requests in flight, which would fail if their target stopped first.
                 scheduler.close();
@@ -90,17 +108,39 @@ final class LongRunIT {
         assertThat(failures).isEmpty();
     }
 
-    /** Takes a sample and rewrites the CSV file, so that an aborted run keeps its measurements. */
-    private static void sample(ResourceUsage usage) {
-        usage.takeSample();
-        try {
-            usage.write(Path.of("target/long-run.csv"));
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+    private static Cluster startCluster() {
+        Map<String, String> tokens = Map.of("initial_management", TOKEN);
+        return Cluster.of(3)
+                .clients(2)
+                .onLoopback()
+                .with("encrypt", SharedCluster.KEY)
+                .with("acl", Map.of("enabled", true, "default_policy", "deny", "tokens", tokens))
+                // A pause for a sample must not cause an election, which would move the caches.
+                .with("performance", Map.of("raft_multiplier", 5))
+                // The caches are a share of the heap, and should be full soon.
+                .environment("REGISTRY_HEAP", "192m")
+                .token(TOKEN)
+                .start();
+    }
+
+    /** Fills the health history, whose growth would otherwise look like a leak. */
+    private static void fillHistory(Node server) throws IOException, InterruptedException {
+        server.put("/v1/catalog/register", "{\"Node\": \"past\", \"Address\": \"127.0.0.1\"}");
+        String twoEntries =
+                """
+                {"Service": {"Verb": "set", "Node": "past", "Service": {"ID": "%1$d", "Service": "past"}}},
+                {"Service": {"Verb": "delete", "Node": "past", "Service": {"ID": "%1$d"}}}
+                """;
+        for (int first = 0; first < 10_000; first += 32) {
+            server.put(
+                    "/v1/txn",
+                    IntStream.range(first, first + 32)
+                            .mapToObj(twoEntries::formatted)
+                            .collect(Collectors.joining(",", "[", "]")));
         }
     }
 
-    private Process startHaproxy(Cluster cluster) throws IOException {
+    private Process startHaproxy(Cluster cluster) throws IOException, InterruptedException {
         frontendPort = Ports.free(1)[0];
         for (Node client : cluster.clients()) {
             var backend =
@@ -124,6 +164,17 @@ final class LongRunIT {
                     """
                             .formatted(backend.getAddress().getPort(), check));
         }
+        String token =
+                cluster.awaitLeader()
+                        .putJson(
+                                "/v1/acl/token",
+                                """
+                                {"TemplatedPolicies": [
+                                  {"TemplateName": "builtin/registry-haproxy", "TemplateVariables": {"Name": "c1"}},
+                                  {"TemplateName": "builtin/registry-haproxy", "TemplateVariables": {"Name": "c2"}}]}
+                                """)
+                        .path("SecretID")
+                        .asText();
         Path configFile =
                 Files.writeString(
                         tempDir.resolve("haproxy.yaml"),
@@ -131,6 +182,11 @@ final class LongRunIT {
                         agents: [%s]
                         data_dir: data
                         haproxy: {config: haproxy.cfg, socket: admin.sock}
+                        token: %s
+                        frontends:
+                          apps: {bind: "127.0.0.1:%d"}
+                        publish:
+                          - {tag: %s, frontend: apps, host: "{name}.example.org"}
                         services:
                           web: {bind: "127.0.0.1:%d"}
                         """
@@ -141,6 +197,9 @@ final class LongRunIT {
                                                         .map(node ->
                                                                 node.client().agent().toString())
                                                         .toList()),
+                                        token,
+                                        Ports.free(1)[0],
+                                        JobWorkload.PUBLISHED_TAG,
                                         frontendPort));
         Process registryHaproxy =
                 Launcher.startRegistryHaproxy(configFile, tempDir.resolve("registry-haproxy.log"));
@@ -149,22 +208,23 @@ final class LongRunIT {
         return registryHaproxy;
     }
 
-    /** Starts a load of about 25 requests per second, spread over all agents and HAProxy. */
-    private void startLoad(Cluster cluster) {
+    /** Starts a load of about 20 requests per second, spread over all agents and HAProxy. */
+    private void startLoad(Cluster cluster) throws IOException, InterruptedException {
+        scheduleEvery(2_000, "job", new JobWorkload(cluster)::next);
         List<Node> nodes = cluster.nodes();
         List<Node> clients = cluster.clients();
-        scheduleEvery(
-                100,
+        requestEvery(
+                500,
                 "key",
                 n -> {
                     Node node = nodes.get(n % nodes.size());
-                    String key = "/v1/kv/long/" + n * 7919 % 2_000;
+                    String key = "/v1/kv/long/" + n * 7919 % 200;
                     return n % 10 == 9
                             ? node.client().send("DELETE", key, new byte[0], REQUEST_TIMEOUT)
                             : put(node, key, "x".repeat(n % 2_000));
                 });
-        scheduleEvery(
-                500,
+        requestEvery(
+                1_000,
                 "registration",
                 n -> {
                     Node node = clients.get(n % 2);
@@ -182,16 +242,16 @@ final class LongRunIT {
                         node,
                         "/v1/agent/service/register",
                         "{\"Name\": \"flaps\", \"Port\": 1, \"Check\": {\"CheckID\": \"flaps\", \"TTL\": \"1h\"}}"));
-        scheduleEvery(
-                500,
+        requestEvery(
+                1_000,
                 "flap",
                 n ->
                         put(
                                 clients.get(n % 2),
                                 "/v1/agent/check/" + (n / 2 % 2 == 0 ? "fail" : "pass") + "/flaps",
                                 ""));
-        scheduleEvery(
-                1_000,
+        requestEvery(
+                2_000,
                 "session",
                 n -> {
                     Node node = nodes.get(n % nodes.size());
@@ -205,36 +265,34 @@ final class LongRunIT {
                             : put(node, "/v1/session/destroy/" + id, "");
                 });
         var web = new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null);
-        scheduleEvery(100, "request through HAProxy", n -> web.get("/", REQUEST_TIMEOUT));
+        requestEvery(200, "request through HAProxy", n -> web.get("/", REQUEST_TIMEOUT));
     }
 
-    /**
-     * A request that is sent periodically. The argument of {@code send} starts at 0 and increases
-     * with each call.
-     */
+    /** A periodic task. Its argument starts at 0 and increases with each call. */
+    private interface Task {
+        void run(int number) throws IOException, InterruptedException;
+    }
+
+    /** A {@link Task} that sends a request. */
     private interface Request {
         RegistryClient.Response send(int number) throws IOException, InterruptedException;
     }
 
-    private void scheduleEvery(long millis, String description, Request request) {
+    private void requestEvery(long millis, String description, Request request) {
+        scheduleEvery(millis, description, n -> JobWorkload.requireOk(request.send(n)));
+    }
+
+    private void scheduleEvery(long millis, String description, Task task) {
         var number = new AtomicInteger();
         var _ =
                 scheduler.scheduleAtFixedRate(
                         () -> {
-                            String failure;
                             try {
-                                var response = request.send(number.getAndIncrement());
-                                failure =
-                                        response.isOk()
-                                                ? ""
-                                                : response.status() + " " + response.text();
-                            } catch (IOException | RuntimeException e) {
-                                failure = e.toString();
+                                task.run(number.getAndIncrement());
+                            } catch (IOException | RuntimeException | AssertionError e) {
+                                failures.merge(description + ": " + e, 1, Integer::sum);
                             } catch (InterruptedException e) {
-                                return;
-                            }
-                            if (!failure.isEmpty()) {
-                                failures.merge(description + ": " + failure, 1, Integer::sum);
+                                Thread.currentThread().interrupt();
                             }
                         },
                         0,

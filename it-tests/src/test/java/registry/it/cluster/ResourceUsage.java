@@ -5,7 +5,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -13,17 +12,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import registry.it.JvmFootprint;
 import registry.it.ProcessStats;
 
 /**
  * Samples the memory, open files, threads and disk usage of processes over time to detect leaks.
  */
 final class ResourceUsage {
-    private final long startNanos = System.nanoTime();
     private final Map<String, MonitoredProcess> processes = new LinkedHashMap<>();
 
     /** The samples of one process, each with a value for every {@link Metric}. */
-    private record MonitoredProcess(long pid, Path dataDir, List<long[]> samples) {}
+    private record MonitoredProcess(long pid, boolean isJvm, Path dataDir, List<long[]> samples) {}
 
     /**
      * A measured resource and the amount by which it may grow without counting as a leak. Growth of
@@ -31,6 +30,7 @@ final class ResourceUsage {
      */
     private enum Metric {
         MEMORY("memory (MB)", 12),
+        LIVE_HEAP("live heap (KB)", 3 << 10),
         FILES("open files", 15),
         THREADS("threads", 8),
         DISK("disk (MB)", 40);
@@ -47,23 +47,26 @@ final class ResourceUsage {
     /**
      * Adds a process to be sampled.
      *
+     * @param isJvm whether the process has a heap. Measuring it causes a full garbage collection.
      * @param dataDir the directory whose total size counts as the disk usage of the process
      */
-    void watch(String name, long pid, Path dataDir) {
-        processes.put(name, new MonitoredProcess(pid, dataDir, new ArrayList<>()));
+    void watch(String name, long pid, boolean isJvm, Path dataDir) {
+        processes.put(name, new MonitoredProcess(pid, isJvm, dataDir, new ArrayList<>()));
     }
 
-    Duration elapsed() {
-        return Duration.ofNanos(System.nanoTime() - startNanos);
+    /** Returns the number of samples that every process has. */
+    synchronized int sampleCount() {
+        return processes.values().stream().mapToInt(each -> each.samples.size()).min().orElse(0);
     }
 
     /** Adds a sample of each process. */
-    synchronized void takeSample() {
+    synchronized void takeSample() throws IOException {
         for (MonitoredProcess process : processes.values()) {
             Path proc = Path.of("/proc", Long.toString(process.pid));
             process.samples.add(
                     new long[] {
                         ProcessStats.of(process.pid).residentBytes() >> 20,
+                        process.isJvm ? JvmFootprint.liveHeapBytes(process.pid) >> 10 : 0,
                         listFiles(proc.resolve("fd")).size(),
                         listFiles(proc.resolve("task")).size(),
                         directorySize(process.dataDir) >> 20
@@ -79,10 +82,9 @@ final class ResourceUsage {
     synchronized List<String> suspectedLeaks() {
         var leaks = new ArrayList<String>();
         processes.forEach((name, process) -> {
-            int third = process.samples.size() / 3;
             for (Metric metric : Metric.values()) {
-                long before = median(process.samples.subList(third, 2 * third), metric);
-                long after = median(process.samples.subList(2 * third, 3 * third), metric);
+                long before = medians(process, metric).get(1);
+                long after = medians(process, metric).get(2);
                 if (after > before + Math.max(metric.toleratedGrowth, before / 10)) {
                     leaks.add(
                             "%s of %s grew from %d to %d"
@@ -91,6 +93,33 @@ final class ResourceUsage {
             }
         });
         return leaks;
+    }
+
+    /**
+     * Returns a table of each process's CPU time, and its median memory in each third of the run.
+     */
+    synchronized String report() {
+        String row = "%-18s%-26s%-26s%s%n";
+        var table =
+                new StringBuilder(
+                        row.formatted(
+                                "process", Metric.LIVE_HEAP.title, Metric.MEMORY.title, "CPU (s)"));
+        processes.forEach((name, process) ->
+                table.append(
+                        row.formatted(
+                                name,
+                                process.isJvm ? medians(process, Metric.LIVE_HEAP) : "",
+                                medians(process, Metric.MEMORY),
+                                ProcessStats.of(process.pid).cpu().toSeconds())));
+        return table.toString();
+    }
+
+    /** Returns the median of each third of the run. */
+    private static List<Long> medians(MonitoredProcess process, Metric metric) {
+        int third = process.samples.size() / 3;
+        return Stream.of(0, third, 2 * third)
+                .map(start -> median(process.samples.subList(start, start + third), metric))
+                .toList();
     }
 
     private static long median(List<long[]> samples, Metric metric) {
@@ -102,7 +131,7 @@ final class ResourceUsage {
     /** Writes all samples as comma-separated values. */
     synchronized void write(Path file) throws IOException {
         var rows = new ArrayList<String>();
-        rows.add("process,sample,memory_mb,files,threads,disk_mb");
+        rows.add("process,sample,memory_mb,live_heap_kb,files,threads,disk_mb");
         processes.forEach((process, watched) -> {
             for (int i = 0; i < watched.samples.size(); i++) {
                 long[] sample = watched.samples.get(i);
