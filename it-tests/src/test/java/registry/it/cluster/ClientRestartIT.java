@@ -5,10 +5,12 @@ import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,24 +29,25 @@ final class ClientRestartIT {
         Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
         Files.createSymbolicLink(runtime.resolve("lib"), javaHome.resolve("lib"));
         Files.createSymbolicLink(runtime.resolve("release"), javaHome.resolve("release"));
-        Files.copy(javaHome.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
-
+        install(java);
         try (Cluster cluster =
-                Cluster.of(1).clients(1).environment("REGISTRY_JAVA", java.toString()).start()) {
+                Cluster.of(1)
+                        .clients(1)
+                        .with("leave_on_terminate", false)
+                        .environment("REGISTRY_JAVA", java.toString())
+                        .start()) {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
             client.put("/v1/agent/service/register", "{\"Name\": \"web\"}");
 
-            // Simulate a package upgrade, which replaces the Java runtime and then sends SIGTERM.
-            Files.delete(java);
-            Files.copy(javaHome.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
-            restartAndCompare(client, "TERM", server);
-
-            client.agent().reconfigure("leave_on_terminate", false);
-            restartAndCompare(client, "KILL", server);
-
+            repeatUntilInTime(() -> survivesRestart(client, "TERM", server));
             client.agent().reconfigure("leave_on_terminate", true);
-            restartAndCompare(client, "TERM", server);
+            repeatUntilInTime(() -> survivesRestart(client, "KILL", server));
+            repeatUntilInTime(() -> {
+                // A package upgrade replaces the Java runtime and then sends SIGTERM.
+                install(java);
+                return survivesRestart(client, "TERM", server);
+            });
 
             String session = acquireLock(client, server);
             // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent
@@ -55,8 +58,16 @@ final class ClientRestartIT {
         }
     }
 
-    private static void restartAndCompare(Node client, String signal, Node server) {
-        await().pollInSameThread().until(() -> survivesRestart(client, signal, server));
+    /** Writes a new copy of the Java executable to {@code java}. */
+    private static void install(Path java) throws IOException {
+        Files.deleteIfExists(java);
+        Path original = Path.of(System.getProperty("java.home"), "bin/java");
+        Files.copy(original, java, StandardCopyOption.COPY_ATTRIBUTES);
+    }
+
+    /** Repeats an attempt, which must therefore include any setup that a restart undoes. */
+    private static void repeatUntilInTime(Callable<Boolean> attempt) {
+        await().pollInSameThread().until(attempt);
     }
 
     /** Returns false if the state changed because a busy host prolonged the restart. */
