@@ -33,8 +33,8 @@ NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=w
 STEP := python3 dev/test/test-step.py
 # The tags of the tests that gate no change. docs/internals/testing.md describes all tags.
 LONG := soak,bench
-# The agents of a test exit before the C2 compiler pays off. `make soak` and the busy site use it, because TLS is several
-# times slower without it.
+# The agents of a test exit before the C2 compiler pays off. `make soak` uses it, because TLS is several times slower
+# without it.
 QUICK_AGENTS := -Dregistry.javaOptions=-XX:TieredStopAtLevel=1
 INTEGRATION = $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(QUICK_AGENTS)
 ONLY := $(if $(M),-pl $(M) -am)
@@ -51,7 +51,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-rest verify-unit verify-integration verify-site test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test verify verify-rest verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -87,8 +87,11 @@ verify: test ## run everything that gates a change; installs its programs, and s
 	@$(MAKE) -s verify-rest
 
 # The GitHub workflow runs `test` and each of these targets as a separate job. With -k, make continues after a failed one.
+# Here, `lint` has the lowest priority, so that it uses the CPU time that the tests leave idle while they wait.
 verify-rest:
-	@$(MAKE) -s -j1 lint verify-unit verify-integration verify-site
+	@nice -n 19 $(MAKE) -s lint & lint=$$!; \
+		$(MAKE) -s -j1 verify-unit verify-integration; tests=$$?; \
+		wait $$lint && exit $$tests
 	@$(STEP) --total
 
 # The phase is `package`, as in the other targets. With `test`, the class paths would change and Maven would recompile.
@@ -99,13 +102,8 @@ verify-unit: test-programs
 
 verify-integration: test-programs build
 	@sh dev/install/earlier.sh target/earlier
-	@echo "running the integration tests (about 25 minutes on two cores)"
+	@echo "running the integration tests (about 15 minutes on two cores)"
 	@$(STEP) integration $(INTEGRATION) -Dregistry.excludedGroups=$(LONG),core
-
-# With the default election timeout, a busy host can cause an election. `make soak` uses the default.
-verify-site: test-programs build
-	@echo "running the busy site (about three minutes)"
-	@dev/bench/bench-site.py --short --raft-multiplier 5
 
 # Consul and ntfy come from conda-forge. If one cannot be installed, its tests are skipped.
 test-programs:
@@ -122,16 +120,16 @@ unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
 
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/install/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: about 25 minutes on two cores")
+	@$(if $(T),:,echo "running the integration tests: about 15 minutes on two cores")
 	@$(INTEGRATION) $(NO_UNIT_TESTS) $(IT)
 
-soak: test-programs build ## run the long randomized tests
+soak: test-programs build ## run the long randomized tests, the slowest scenarios and the busy site
 	@sh dev/install/test-programs.sh soak
 	@echo "SEED=$(SEED)"
 	@sh dev/install/earlier.sh target/earlier
 	@# The simulations run long enough for the C2 compiler to pay off.
-	@$(MVN) -pl registry-agent -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
-	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
+	@$(MVN) -pl registry-cli,registry-haproxy -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
+	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
 	@$(if $(T),:,dev/bench/bench-site.py --short)
 	@$(if $(T),:,$(FUZZ))
 

@@ -15,6 +15,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.test.Agent;
 
@@ -22,6 +23,7 @@ import registry.test.Agent;
  * The tests in {@code docs/guides/test-failure-handling.md}. Each one exposes a faulty and a
  * corrected application to the same fault.
  */
+@Tag("soak")
 class ApplicationBugsIT extends SharedClusterBase {
     private final ConsulClient consul = client(cluster.agent("c1"));
     private final ScheduledExecutorService renewals = Executors.newScheduledThreadPool(2);

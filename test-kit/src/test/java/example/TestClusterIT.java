@@ -43,6 +43,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -150,6 +151,7 @@ class TestClusterIT {
     }
 
     /** Waits for the real failure detector, which proves that no gossip crosses the partition. */
+    @Tag("soak")
     @Test
     void isolatedLeaderServesStaleReadsAndIsDetectedAsFailed() throws Exception {
         cluster.putKey("color", "blue");
@@ -178,9 +180,19 @@ class TestClusterIT {
 
     @Test
     void randomMinorityFailsOnRequestAndRecoversAfterHeal() {
+        failRandomMinorities(1);
+    }
+
+    @Tag("soak")
+    @Test
+    void severalRandomMinoritiesFailOnRequestAndRecoverAfterHeal() {
+        failRandomMinorities(4);
+    }
+
+    private void failRandomMinorities(int rounds) {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
-        for (int round = 0; round < 4; round++) {
+        for (int round = 0; round < rounds; round++) {
             var servers = new ArrayList<>(cluster.servers());
             Collections.shuffle(servers, random);
             List<Agent> minority =
@@ -271,6 +283,7 @@ class TestClusterIT {
         assertEquals("blue", send(server, "GET", "kv/color?raw", "").body());
     }
 
+    @Tag("soak")
     @Test
     void printsLogsSinceLastResetWhenTestFails() {
         c1.stop();
@@ -294,6 +307,7 @@ class TestClusterIT {
         assertTrue(c1.log().contains("graceful=true"));
     }
 
+    @Tag("soak")
     @Test
     void extensionClosesClusterOnlyIfItStartedIt() {
         try (var extension = TestClusterExtension.of(1, "-clients=0")) {
@@ -310,6 +324,7 @@ class TestClusterIT {
         }
     }
 
+    @Tag("soak")
     @Test
     void wipedClientRejoinsWithAcls(@TempDir Path directory) throws Exception {
         Path config = directory.resolve("acl.hcl");

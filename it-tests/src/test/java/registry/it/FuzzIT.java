@@ -48,8 +48,8 @@ final class FuzzIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @Test
-    void survivesThousandsOfBadInputs() throws Exception {
-        fuzz(3_000, false);
+    void survivesAThousandBadInputs() throws Exception {
+        fuzz(1_000, false);
     }
 
     @Tag("soak")

@@ -24,6 +24,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntPredicate;
+import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
@@ -203,6 +204,17 @@ final class GeneratedRequestsIT {
                         next.toString().matches(System.getProperty("generated.only", ".*")));
     }
 
+    static Stream<Case> everyFourthOfSample() {
+        return sample().gather(Gatherers.windowFixed(4)).map(List::getFirst);
+    }
+
+    @ParameterizedTest(name = "{0}")
+    @MethodSource("everyFourthOfSample")
+    void releasesResourcesOfSomeRequests(Case sampled) throws Exception {
+        verify(sampled, SAMPLE_CONNECTIONS);
+    }
+
+    @Tag("soak")
     @ParameterizedTest(name = "{0}")
     @MethodSource("sample")
     void releasesResourcesOfSampledRequests(Case sampled) throws Exception {

@@ -9,12 +9,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that a frozen {@code CrashableDisk} blocks writes, and that the disk is thawed and removed
  * if the test JVM is killed.
  */
+@Tag("soak")
 final class HungDiskIT {
 
     /** Runs in a child JVM: freezes a disk, prints its mount point, and waits to be killed. */

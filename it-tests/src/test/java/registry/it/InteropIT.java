@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests unmodified third-party Java clients against an agent with ACLs enabled. This test covers
  * only client libraries that Maven can download. {@code make interop} covers all clients.
  */
+@Tag("soak")
 final class InteropIT {
     private static final List<String> CLIENTS = List.of("kiwiproject", "ecwid", "vertx");
 

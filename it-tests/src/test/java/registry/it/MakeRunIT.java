@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -100,6 +101,7 @@ final class MakeRunIT {
         }
     }
 
+    @Tag("soak")
     @Test
     void failsOverToSecondDatacenter() throws Exception {
         Path output = directory.resolve("run.log");

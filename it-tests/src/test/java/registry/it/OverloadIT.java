@@ -15,13 +15,15 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 
@@ -35,11 +37,15 @@ final class OverloadIT {
 
     private static final Executor THREADS = Executors.newVirtualThreadPerTaskExecutor();
 
-    private static AgentProcess server;
-    private static AgentProcess client;
+    private AgentProcess server;
+    private AgentProcess client;
 
-    @BeforeAll
-    static void start() {
+    @AfterEach
+    void stop() {
+        Stream.of(client, server).filter(Objects::nonNull).forEach(AgentProcess::close);
+    }
+
+    private void startServerAndClient() {
         int[] ports = Ports.free(5);
         server = AgentProcess.agent().ports(ports).environment("REGISTRY_HEAP", "160m").start();
         client =
@@ -52,18 +58,14 @@ final class OverloadIT {
                         .start();
     }
 
-    @AfterAll
-    static void close() {
-        client.close();
-        server.close();
-    }
-
     /**
      * Concurrent reads of a large key tree must not exhaust the memory of an agent or prevent
      * writes.
      */
+    @Tag("soak")
     @Test
     void servesWritesDuringManyLargeReads() throws Exception {
+        startServerAndClient();
         writeTree();
         List<CompletableFuture<Long>> readers = new ArrayList<>();
         for (int n = 0; n < 24; n++) {
@@ -86,7 +88,7 @@ final class OverloadIT {
         assertAlive();
     }
 
-    private static void writeTree() throws Exception {
+    private void writeTree() throws Exception {
         var values = new Random(1);
         for (int n = 0; n < KEYS; n++) {
             byte[] value = new byte[400_000];
@@ -123,7 +125,7 @@ final class OverloadIT {
         }
     }
 
-    private static void assertAlive() {
+    private void assertAlive() {
         assertThat(server.isAlive()).as(server::logTail).isTrue();
         assertThat(client.isAlive()).as(client::logTail).isTrue();
     }

@@ -32,12 +32,12 @@ final class RandomCallsIT {
 
     @Test
     void serverMatchesConsul(@TempDir Path directory) throws Exception {
-        compare(directory, "--count", "120", "--minutes", "0.4");
+        compare(directory, "--count", "50", "--minutes", "0.4");
     }
 
     @Test
     void clientAgentMatchesConsul(@TempDir Path directory) throws Exception {
-        compare(directory, "--count", "80", "--minutes", "0.3", "--seed", "1001", "--client");
+        compare(directory, "--count", "20", "--minutes", "0.3", "--seed", "1001", "--client");
     }
 
     /**

@@ -45,6 +45,7 @@ import registry.common.client.RegistryClient;
  * <p>After each step, the catalog, DNS, HAProxy and the health summary must match the expected
  * state. No request through HAProxy may fail, because most instances are available at all times.
  */
+@Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class RollingReplacementIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
@@ -104,7 +105,6 @@ final class RollingReplacementIT {
         replace(List.of(Step.SERVER, Step.CLIENT, Step.CERTIFICATE, Step.GOSSIP_KEY, Step.DATA));
     }
 
-    @Tag("soak")
     @Test
     void failsNoRequestDuringRepeatedReplacements() throws Exception {
         start(Cluster.of(3).clients(4).clocks(), 2);

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.test.Agent;
@@ -24,6 +25,7 @@ final class UiOutageIT {
     @TempDir private Path dir;
     @TempDir private Path profile;
 
+    @Tag("soak")
     @Test
     void pagesAgreeWhileServersFailOneByOne() throws Exception {
         Browser.assumeInstalled();

@@ -122,6 +122,7 @@ final class ClusterIT {
         }
     }
 
+    @Tag("soak")
     @Test
     void nodesUseLoopbackWithoutNetworkNamespaces() throws Exception {
         try (Cluster cluster = Cluster.of(1).clients(1).onLoopback().start()) {
@@ -138,6 +139,7 @@ final class ClusterIT {
      * The harness must release a cluster's processes, directories and network namespaces if the
      * test JVM is killed, as happens when a build is aborted.
      */
+    @Tag("soak")
     @Test
     void releasesAllResourcesWhenTestProcessIsKilled() throws Exception {
         Process test =

@@ -135,6 +135,7 @@ final class ClusterIdentityIT {
         }
     }
 
+    @Tag("soak")
     @Test
     void clusterWithALeaderRejectsARecoveryAndAdmitsACloneAsANewServer() throws Exception {
         try (Cluster cluster = startProduction(Cluster.of(3))) {

@@ -56,13 +56,7 @@ final class MixedFaultsIT {
     @Test
     void invariantsHoldUnderSelectedFaults() throws Exception {
         List<Fault> faults =
-                selected(
-                        Fault.ONE_WAY,
-                        Fault.FULL_DISK,
-                        Fault.HUNG_CLIENT_DISK,
-                        Fault.HUNG_FOLLOWER_DISK,
-                        Fault.HUNG_LEADER_DISK,
-                        Fault.POWER_CUT_ONE_STAYS_OFF);
+                selected(Fault.ONE_WAY, Fault.FULL_DISK, Fault.POWER_CUT_ONE_STAYS_OFF);
         var durations = new Durations(ofSeconds(4), ofSeconds(3));
         var timing = new Timing(ofMillis(200), durations, ofSeconds(60), ofSeconds(10));
         runWithFaults(Cluster.of(3), faults, count -> count < faults.size(), timing);

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.Cluster;
@@ -107,6 +108,7 @@ final class ServersIT {
         }
     }
 
+    @Tag("soak")
     @Test
     void growsToFiveServersAndShrinksToThree() {
         List<Node> addedServers =

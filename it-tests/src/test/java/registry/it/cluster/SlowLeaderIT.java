@@ -8,6 +8,7 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.Cluster;
@@ -15,6 +16,7 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /** Verifies that a leader that still commits writes over a slow link also serves reads. */
+@Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class SlowLeaderIT {
     /**

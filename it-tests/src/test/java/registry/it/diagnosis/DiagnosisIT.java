@@ -43,6 +43,7 @@ import registry.it.Soak;
  *   <li>Undo the faults. The summary must become healthy, and the history must show the outage.
  * </ol>
  */
+@Tag("soak")
 @ExtendWith(NodeLogs.class)
 @SuppressWarnings("AssignmentExpression") // The resources of a test are also its fields.
 final class DiagnosisIT {
@@ -91,7 +92,6 @@ final class DiagnosisIT {
 
     /** {@code -Dregistry.faults=A,B+C} runs the given rounds instead of random ones. */
     @Test
-    @Tag("soak")
     @Timeout(value = 1, unit = TimeUnit.DAYS)
     void diagnosesRandomFaultsInTime(@TempDir Path directory, @TempDir Path profile)
             throws Exception {

@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -43,6 +44,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * <p>Every request from another IP address must succeed. {@code registry-haproxy} must keep
  * receiving updates, although it has the same IP address as the flooding client.
  */
+@Tag("soak")
 @ResourceLock("load")
 final class FloodIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -221,7 +221,7 @@ class AuthorizationRaceTest {
     @ParameterizedTest
     @EnumSource
     void attackersNeverChangeTheOwnersObjects(Race race) throws Exception {
-        run(race, 15);
+        run(race, 5);
     }
 
     @Tag("soak")

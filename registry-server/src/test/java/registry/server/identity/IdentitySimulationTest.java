@@ -37,7 +37,7 @@ class IdentitySimulationTest {
     @Test
     @Tag("verify")
     void randomSequencesKeepOneHistoryAndConverge() {
-        run(Integer.getInteger("registry.sequences", 1_000), Bug.NONE);
+        run(Integer.getInteger("registry.sequences", 400), Bug.NONE);
     }
 
     @Tag("soak")

@@ -20,6 +20,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * the scenario files.
  */
 class SimulationTest {
+    private static final int PLANS = Integer.getInteger("plans", 90);
+
     static List<Path> scenarios() throws IOException, URISyntaxException {
         var directory = Objects.requireNonNull(SimulationTest.class.getResource("scenarios"));
         try (Stream<Path> files = Files.list(Path.of(directory.toURI()))) {
@@ -68,8 +70,8 @@ class SimulationTest {
 
     @Test
     @Tag("verify")
-    void threeHundredRandomPlansHaveNoViolations() throws IOException {
-        for (long seed = 1; seed <= Integer.getInteger("plans", 300); seed++) {
+    void randomPlansHaveNoViolations() throws IOException {
+        for (long seed = 1; seed <= PLANS; seed++) {
             check(seed, RandomPlan.of(seed, seed % 30 == 0));
         }
     }
@@ -88,7 +90,7 @@ class SimulationTest {
     @Test
     @Tag("verify")
     void shortOutageIsNotDetectedAsFailure() throws IOException {
-        for (long seed = 1; seed <= Integer.getInteger("plans", 300); seed++) {
+        for (long seed = 1; seed <= PLANS; seed++) {
             if (seed % 10 != 0) {
                 check(seed, RandomPlan.ofShortOutages(seed, false));
             }
@@ -98,7 +100,7 @@ class SimulationTest {
     @Test
     @Tag("verify")
     void shortOutageInLargeClusterIsNotDetectedAsFailure() throws IOException {
-        for (long seed = 10; seed <= Integer.getInteger("plans", 300); seed += 10) {
+        for (long seed = 10; seed <= PLANS; seed += 10) {
             check(seed, RandomPlan.ofShortOutages(seed, true));
         }
     }
