@@ -42,8 +42,9 @@ import registry.api.json.Json;
  *       announced.
  *   <li>An {@link Timing#INTERMITTENT} risk is timed across its gaps, and counts from its third
  *       appearance.
- *   <li>A reported symptom is forgotten after it has been absent for {@link #RECOVERY_DELAY}. An
- *       incident ends when it has no symptoms left.
+ *   <li>A reported symptom is forgotten after it has been absent for {@link #RECOVERY_DELAY},
+ *       unless it is {@linkplain HiddenSymptoms hidden}. An incident ends when it has no symptoms
+ *       left.
  *   <li>A poll that fails or finds no leader shows only the outage {@link #CLUSTER_ID}. Nothing
  *       else starts or ends.
  * </ol>
@@ -160,6 +161,10 @@ public final class ProblemTracker {
                 gaps.put(symptom, gapsOf(symptom).plus(now - seen));
             }
         }
+        incidents.forEach((id, incident) ->
+                incident.symptoms().stream()
+                        .filter(each -> HiddenSymptoms.isHidden(each, id, summary))
+                        .forEach(each -> lastSeen.put(each, now)));
         Set<Symptom> reported = reported();
         incidents.values().forEach(incident -> extend(incident, current, reported));
         lastSeen.entrySet()

@@ -1,6 +1,7 @@
 package registry.agent.token;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -75,16 +76,23 @@ public final class MemberMetadataPublisher implements MembershipView {
 
     /**
      * Replaces the entries of this node's gossiped metadata whose keys start with {@code prefix},
-     * and publishes the result. Only the first four entries of {@code metadata} are used. Their
-     * keys and values are truncated to 200 characters, and the prefix is prepended to each key.
+     * and publishes the result. Only four entries of {@code metadata} are used, and those that are
+     * already published take precedence. Their keys and values are truncated to 200 characters, and
+     * the prefix is prepended to each key.
      */
     public synchronized void announce(String prefix, Map<String, String> metadata) {
+        Map<String, String> entries = new TreeMap<>();
+        metadata.forEach((key, value) ->
+                entries.put(prefix + "%.200s".formatted(key), "%.200s".formatted(value)));
+        Set<String> published = agentMetadata.keySet();
+        List<String> selected =
+                entries.keySet().stream()
+                        .sorted(Comparator.comparing(key -> !published.contains(key)))
+                        .limit(4)
+                        .toList();
+        entries.keySet().retainAll(selected);
         agentMetadata.keySet().removeIf(key -> key.startsWith(prefix));
-        for (var entry : metadata.entrySet().stream().limit(4).toList()) {
-            agentMetadata.put(
-                    prefix + "%.200s".formatted(entry.getKey()),
-                    "%.200s".formatted(entry.getValue()));
-        }
+        agentMetadata.putAll(entries);
         publish(callerMetadata);
     }
 

@@ -6,11 +6,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import registry.agent.notification.Inventory;
 import registry.api.ApiException;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReports;
 import registry.api.HealthSummary;
+import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.common.task.Clock;
 import registry.server.catalog.CatalogTable;
@@ -31,6 +33,9 @@ public final class SimulatedLeader implements Proposer, Inventory {
     public final Set<String> failedNodes = new TreeSet<>();
 
     public boolean hasLeader = true;
+
+    /** The problems that do not come from the state, such as those that members gossip. */
+    Supplier<List<Problem>> otherProblems = List::of;
 
     private final Clock clock;
     private final StateRecorder recorder = new StateRecorder(this);
@@ -73,7 +78,7 @@ public final class SimulatedLeader implements Proposer, Inventory {
         }
         evaluatedInputs = inputs;
         HealthEvaluator evaluator = evaluator("");
-        summary = evaluator.evaluate(List.of());
+        summary = evaluator.evaluate(otherProblems.get());
         if (hasLeader) {
             recorder.record(evaluator, now, clock.nanos());
         } else {

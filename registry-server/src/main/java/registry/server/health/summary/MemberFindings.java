@@ -11,12 +11,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
@@ -38,75 +39,97 @@ final class MemberFindings {
             DateTimeFormatter.ofPattern("'on' uuuu-MM-dd 'at' HH:mm 'UTC'", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
 
+    /** Unlike {@code registry reload}, it needs no server to verify a token. */
+    private static final String RELOAD_COMMAND = "systemctl reload registry";
+
     private MemberFindings() {}
 
     private record Expiry(String node, Instant warnAt, Instant expiresAt) {}
 
     /**
      * Returns the problems that members report through gossip. Omits the problems of nodes and
-     * services that the caller may not read.
+     * services that the caller may not read. Failed members are included, because a failure ends
+     * none of their problems, and their last report may explain it.
      */
     static List<Problem> of(List<Peer> members, Authorizer caller, Instant now) {
-        List<Peer> alive =
+        List<Peer> present =
                 members.stream()
-                        .filter(each -> each.state() == MembershipView.State.ALIVE)
+                        .filter(each ->
+                                each.state() == MembershipView.State.ALIVE
+                                        || each.state() == MembershipView.State.FAILED)
                         .toList();
-        List<Problem> problems = new ArrayList<>(certificates(alive, caller, now));
-        problems.addAll(failedRegistrations(alive, caller));
-        problems.addAll(warnings(members, caller));
+        List<Problem> problems = new ArrayList<>(certificates(present, caller, now));
+        problems.addAll(failedRegistrations(present, caller));
+        problems.addAll(warnings(present, caller));
         return problems;
     }
 
-    private static List<Problem> certificates(List<Peer> alive, Authorizer caller, Instant now) {
+    private static List<Problem> certificates(List<Peer> members, Authorizer caller, Instant now) {
         List<Problem> problems = new ArrayList<>();
         for (String key : List.of(MembershipView.CERTIFICATE, MembershipView.CA_CERTIFICATE)) {
-            alive.stream()
-                    .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
-                    .flatMap(each -> expiry(each, key))
-                    .filter(each -> !each.warnAt().isAfter(now))
-                    .sorted(Comparator.comparing(Expiry::expiresAt))
-                    .collect(Collectors.partitioningBy(each -> each.expiresAt().isAfter(now)))
-                    .forEach((valid, expiring) -> {
-                        if (!expiring.isEmpty()) {
-                            problems.add(
-                                    certificates(
-                                            key.equals(MembershipView.CA_CERTIFICATE),
-                                            valid,
-                                            expiring));
-                        }
-                    });
+            List<Expiry> due =
+                    members.stream()
+                            .filter(each ->
+                                    caller.allows(Permission.read(Resource.NODE, each.name())))
+                            .flatMap(each -> expiry(each, key))
+                            .filter(each -> !each.warnAt().isAfter(now))
+                            .sorted(Comparator.comparing(Expiry::expiresAt))
+                            .toList();
+            if (!due.isEmpty()) {
+                problems.add(certificates(key.equals(MembershipView.CA_CERTIFICATE), due, now));
+            }
         }
         return problems;
     }
 
-    private static Problem certificates(boolean isCa, boolean valid, List<Expiry> expiring) {
-        Expiry first = expiring.getFirst();
-        List<String> nodes = expiring.stream().map(Expiry::node).toList();
+    /**
+     * Returns one problem for both expiring and expired certificates. An expiry adds a symptom, so
+     * that it is notified as a worsening.
+     *
+     * @param due the certificates whose notice period has started, sorted by expiry
+     */
+    private static Problem certificates(boolean isCa, List<Expiry> due, Instant now) {
+        List<Expiry> expired = due.stream().filter(each -> !each.expiresAt().isAfter(now)).toList();
+        List<Expiry> expiring = due.subList(expired.size(), due.size());
         String title =
-                "%s certificates on %s %s"
-                        .formatted(
-                                isCa ? "CA" : "TLS",
-                                HealthMessages.joinNames(nodes),
-                                valid
-                                        ? "expire " + EXPIRY_FORMAT.format(first.expiresAt())
-                                        : "have expired");
+                (isCa ? "CA" : "TLS")
+                        + " certificates "
+                        + describe(expired.isEmpty() ? expiring : expired, now);
+        String detail =
+                expired.isEmpty() || expiring.isEmpty() ? "" : "those " + describe(expiring, now);
         List<Advice> advice =
                 isCa
                         ? List.of(
                                 new Advice(
                                         "Add a new CA certificate to ca_file or ca_path, and reload every agent",
-                                        "registry reload"),
+                                        RELOAD_COMMAND),
                                 new Advice(
                                         "Then replace the agent certificates with ones signed by the new CA, and reload again",
                                         ""))
                         : List.of(
                                 new Advice(
                                         "Replace the certificate files, and reload the agent on each node",
-                                        "registry reload"));
-        return Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, "")
-                .withId("certificate_expiry:" + (isCa ? "ca" : "agent") + (valid ? "" : ":expired"))
-                .withAdvice(advice)
-                .withSince(valid ? first.warnAt() : first.expiresAt());
+                                        RELOAD_COMMAND));
+        Problem problem =
+                Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, detail)
+                        .withId("certificate_expiry:" + (isCa ? "ca" : "agent"))
+                        .withAdvice(advice);
+        if (expired.isEmpty()) {
+            return problem.withSince(due.getFirst().warnAt());
+        }
+        List<Symptom> symptoms = new ArrayList<>(problem.symptoms());
+        symptoms.add(Symptom.risk(problem.subject(), "", problem.id() + ":expired"));
+        return problem.withSince(due.getFirst().expiresAt()).withSymptoms(symptoms);
+    }
+
+    private static String describe(List<Expiry> certificates, Instant now) {
+        Instant first = certificates.getFirst().expiresAt();
+        return "on %s %s"
+                .formatted(
+                        HealthMessages.joinNames(certificates.stream().map(Expiry::node).toList()),
+                        first.isAfter(now)
+                                ? "expire " + EXPIRY_FORMAT.format(first)
+                                : "have expired");
     }
 
     /**
@@ -129,10 +152,10 @@ final class MemberFindings {
         }
     }
 
-    private static List<Problem> failedRegistrations(List<Peer> alive, Authorizer caller) {
+    private static List<Problem> failedRegistrations(List<Peer> members, Authorizer caller) {
         List<Problem> problems = new ArrayList<>();
         Map<List<String>, List<String>> nodesByFailure = new LinkedHashMap<>();
-        for (Peer member : alive) {
+        for (Peer member : members) {
             member.metadata()
                     .forEach((key, reason) -> {
                         String service =
@@ -157,6 +180,8 @@ final class MemberFindings {
                             : "service " + service + " on";
             String title =
                     "Failed to register %s %s".formatted(subject, HealthMessages.joinNames(nodes));
+            // The symptom omits the reason, because a new reason is no recovery.
+            String id = "registration_failed:" + service;
             problems.add(
                     Problem.of(
                                     Kind.REGISTRATION_FAILED,
@@ -164,22 +189,14 @@ final class MemberFindings {
                                     "",
                                     title,
                                     failure.getLast())
-                            .withId(
-                                    "registration_failed:%s:%08x"
-                                            .formatted(service, failure.getLast().hashCode())));
+                            .withId("%s:%08x".formatted(id, failure.getLast().hashCode()))
+                            .withSymptoms(List.of(Symptom.risk(Subject.SERVICE, "", id))));
         });
         return problems;
     }
 
-    /**
-     * Returns the warnings of live and failed members. Failed members are included because their
-     * last warning may explain the failure.
-     */
     private static List<Problem> warnings(List<Peer> members, Authorizer caller) {
         return members.stream()
-                .filter(each ->
-                        each.state() == MembershipView.State.ALIVE
-                                || each.state() == MembershipView.State.FAILED)
                 .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
                 .flatMap(each ->
                         each.metadata().entrySet().stream()

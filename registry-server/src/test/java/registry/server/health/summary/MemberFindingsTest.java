@@ -52,20 +52,17 @@ class MemberFindingsTest {
         members.put(
                 "n2", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, first));
         members.put(
-                "n3", "10.0.0.1", 0, State.FAILED, "", Map.of(MembershipView.CERTIFICATE, first));
+                "n3", "10.0.0.1", 0, State.LEFT, "", Map.of(MembershipView.CERTIFICATE, first));
         members.put("n4", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, "/"));
         members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of());
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
                 .containsExactly("TLS certificates on n2 and n1 expire on 2026-12-30 at 12:00 UTC");
         assertThat(problems(members, Instant.parse("2026-12-31T00:00:00Z")))
-                .extracting(problem -> problem.title(), Problem::since)
+                .extracting(Problem::describe, Problem::since)
                 .containsExactly(
                         tuple(
-                                "TLS certificates on n2 have expired",
-                                Instant.parse("2026-12-30T12:00:00Z")),
-                        tuple(
-                                "TLS certificates on n1 expire on 2027-01-02 at 00:00 UTC",
-                                Instant.parse("2026-12-03T00:00:00Z")));
+                                "TLS certificates on n2 have expired: those on n1 expire on 2027-01-02 at 00:00 UTC",
+                                Instant.parse("2026-12-30T12:00:00Z")));
     }
 
     @Test
@@ -82,7 +79,7 @@ class MemberFindingsTest {
                 State.ALIVE,
                 "",
                 Map.of(MembershipView.REJECTED_SERVICE_PREFIX, "no room"));
-        members.put("n4", "10.0.0.1", 0, State.FAILED, "", web);
+        members.put("n4", "10.0.0.1", 0, State.LEFT, "", web);
         members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of("another", "fact"));
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
                 .containsExactly(
