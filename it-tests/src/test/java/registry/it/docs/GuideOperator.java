@@ -2,10 +2,13 @@ package registry.it.docs;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -13,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -25,25 +29,40 @@ import registry.it.Node;
  * run unchanged, except that the test replaces:
  *
  * <ul>
- *   <li>absolute paths with paths in the node's directory, and the example address with the node's;
+ *   <li>absolute paths with paths in the node's directory, and the example addresses with the node's;
  *   <li>the user {@code registry} with the current user;
- *   <li>{@code systemctl} and {@code journalctl} with equivalents for the node's process.
+ *   <li>{@code systemctl} and {@code journalctl} with equivalents for the node's processes.
  * </ul>
  */
 final class GuideOperator {
     private static final Pattern BLOCK =
             Pattern.compile("(?ms)^( *)```(?:sh|hcl)[^\n]*\n(.*?)^ *```$");
-    private static final Pattern SYSTEMCTL =
-            Pattern.compile("(?m)^systemctl (start|stop|restart) registry\n");
     private static final Duration EXIT_TIMEOUT = Duration.ofMinutes(2);
     private static final Duration PROCESS_SCAN_INTERVAL = Duration.ofMillis(100);
 
-    private final SecretWatch secrets;
+    /** Passes its arguments to {@link #systemctl}, and exits with the result. */
+    private static final String SYSTEMCTL =
+            """
+            #!/bin/sh
+            echo "$*" >>"$SYSTEMCTL_REQUESTS"
+            read -r status <&9
+            exit "$status"
+            """;
+
+    private final Consumer<ProcessHandle> inspector;
     private final Map<String, String> placeholders = new HashMap<>();
+    private final Map<String, Path> programs = new HashMap<>();
+    private final Map<Node, String> startedUnits = new HashMap<>();
+    private Consumer<Node> restartWeb = node -> fail("%s has no unit web", node);
     private String token = "";
 
-    GuideOperator(SecretWatch secrets) {
-        this.secrets = secrets;
+    /**
+     * Creates an operator.
+     *
+     * @param inspector called repeatedly with each process that a block has started
+     */
+    GuideOperator(Consumer<ProcessHandle> inspector) {
+        this.inspector = inspector;
     }
 
     /** The blocks below one heading of a guide. Closing it verifies that all of them were used. */
@@ -90,7 +109,7 @@ final class GuideOperator {
     /** Returns the shell and HCL blocks of a guide. Headings without blocks are omitted. */
     static Map<String, List<String>> blocksByHeading(String guide) throws IOException {
         Map<String, List<String>> sections = new LinkedHashMap<>();
-        for (String section : Files.readString(Path.of("../docs/guides", guide)).split("\n##+ ")) {
+        for (String section : read(guide).split("\n##+ ")) {
             List<String> blocks =
                     BLOCK.matcher(section)
                             .results()
@@ -103,6 +122,10 @@ final class GuideOperator {
         return sections;
     }
 
+    static String read(String guide) throws IOException {
+        return Files.readString(Path.of("../docs/guides", guide));
+    }
+
     /** Sets {@code CONSUL_HTTP_TOKEN} for the following blocks, which can also change it. */
     void useToken(String secret) {
         token = secret;
@@ -113,39 +136,96 @@ final class GuideOperator {
         placeholders.put(placeholder, value.toString());
     }
 
-    /** Runs commands on a node and returns their output. Fails if any command fails. */
-    String sh(Node node, String script) throws Exception {
-        var output = new StringBuilder();
-        for (String part : SYSTEMCTL.splitWithDelimiters(script, 0)) {
-            Matcher systemctl = SYSTEMCTL.matcher(part);
-            if (systemctl.matches()) {
-                systemctl(node, systemctl.group(1));
-            } else if (!part.isBlank()) {
-                output.append(bash(node, localize(node, part)));
-            }
-        }
-        return output.toString();
+    /** Sets the program with which a systemd unit runs a node's agent. */
+    void installUnit(String unit, Path program) {
+        programs.put(unit, program);
     }
 
-    private static void systemctl(Node node, String action) {
-        if (!action.equals("start") && node.agent().isAlive()) {
+    /** Sets the effect of {@code systemctl restart web}. */
+    void onRestartWeb(Consumer<Node> action) {
+        restartWeb = action;
+    }
+
+    /** Runs commands on a node and returns their output. Fails if any command fails. */
+    String sh(Node node, String script) throws Exception {
+        Launcher.Result result = trySh(node, script);
+        assertThat(result.exit()).as("on %s:%n%s%n%s", node, script, result.out()).isZero();
+        return result.out();
+    }
+
+    /** Runs commands until one fails. The result's {@code out} includes standard error. */
+    Launcher.Result trySh(Node node, String script) throws Exception {
+        return bash(node, localize(node, script));
+    }
+
+    /** Performs a {@code systemctl} command, and returns its exit status. */
+    private int systemctl(Node node, String arguments) {
+        int lastSpace = arguments.lastIndexOf(' ');
+        String unit = arguments.substring(lastSpace + 1);
+        boolean isActive =
+                node.agent().isAlive() && unit.equals(startedUnits.getOrDefault(node, "registry"));
+        if (arguments.equals("restart web")) {
+            restartWeb.accept(node);
+            return 0;
+        }
+        switch (arguments.substring(0, lastSpace)) {
+            case "start", "enable --now" -> start(node, unit);
+            case "stop", "disable --now" -> stopIf(isActive, node);
+            case "restart" -> {
+                stopIf(isActive, node);
+                start(node, unit);
+            }
+            case "reload" -> reload(node);
+            case "is-active" -> {
+                return isActive ? 0 : 3;
+            }
+            case "disable" -> {}
+            default -> fail("unsupported command: systemctl %s", arguments);
+        }
+        return 0;
+    }
+
+    private void start(Node node, String unit) {
+        if (programs.containsKey(unit)) {
+            node.agent().command(programs.get(unit));
+        }
+        startedUnits.put(node, unit);
+        node.spawn();
+    }
+
+    private static void stopIf(boolean isActive, Node node) {
+        if (isActive) {
             node.agent().process().destroy();
             node.agent().awaitExit(EXIT_TIMEOUT);
         }
-        if (!action.equals("stop")) {
-            node.spawn();
-        }
+    }
+
+    private static void reload(Node node) {
+        int seen = node.agent().log().length();
+        node.agent().signal("HUP");
+        await().untilAsserted(() ->
+                assertThat(node.agent().log().substring(seen))
+                        .as("log of %s after SIGHUP", node)
+                        .contains("reloaded configuration"));
     }
 
     /** Applies the placeholders and the replacements that the class comment lists. */
     String localize(Node node, String text) throws IOException {
         Map<String, String> replacements = new HashMap<>();
-        for (String path : List.of("/usr/local/bin", "/root", "/var/backups", "/etc/cron.daily")) {
+        for (String path : 
+                List.of(
+                        "/usr/local/bin",
+                        "/root",
+                        "/var/backups",
+                        "/etc/cron.daily",
+                        "/etc/consul.d")) {
             Path local = node.agent().directory().resolve(path.substring(1));
             replacements.put(path, Files.createDirectories(local).toString());
         }
         replacements.put("/var/lib/registry", node.agent().dataDir().toString());
+        replacements.put("/opt/consul", node.agent().dataDir().toString());
         replacements.put("10.0.0.1", node.address());
+        replacements.put("localhost:8500", node.agent().http());
         replacements.put("-R registry:", "-R $(id -u)");
         replacements.put("-o registry -g registry", "-o $(id -u)");
         replacements.put("journalctl -u registry", "cat agent.log");
@@ -160,36 +240,55 @@ final class GuideOperator {
                 .replaceAll(match -> Matcher.quoteReplacement(replacements.get(match.group())));
     }
 
-    private String bash(Node node, String script) throws Exception {
+    private Launcher.Result bash(Node node, String script) throws Exception {
         Path directory = node.agent().directory();
         // Temporary files are readable only by their owner.
         Path output = Files.createTempFile(directory, "output", "");
         Path tokenFile = Files.createTempFile(directory, "token", "");
-        String saveToken = "printf %s \"$CONSUL_HTTP_TOKEN\" >" + tokenFile;
+        Path requests = Files.createTempFile(directory, "systemctl", "");
+        Path systemctl = Files.writeString(directory.resolve("usr/local/bin/systemctl"), SYSTEMCTL);
+        Files.setPosixFilePermissions(systemctl, PosixFilePermissions.fromString("rwx------"));
+        // The option -e ignores a failure before "&&", so the last status is checked too.
+        String wrapped =
+                """
+                umask 022
+                exec 9<&0 </dev/null
+                %s
+                (($? == 0))
+                printf %%s "$CONSUL_HTTP_TOKEN" >%s
+                """
+                        .formatted(script, tokenFile);
         var builder =
-                new ProcessBuilder("bash", "-ec", "umask 022\n" + script + "\n" + saveToken)
+                new ProcessBuilder("bash", "-ec", wrapped)
                         .directory(directory.toFile())
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
         Launcher.removeConsulVariables(builder);
         builder.environment().put("CONSUL_HTTP_ADDR", node.agent().http());
         builder.environment().put("CONSUL_HTTP_TOKEN", token);
+        builder.environment().put("SYSTEMCTL_REQUESTS", requests.toString());
         String path = directory.resolve("usr/local/bin") + ":" + Launcher.home().resolve("bin");
         builder.environment().merge("PATH", path, (system, local) -> local + ":" + system);
         Process shell = builder.start();
         CleanupReaper.killOnExit(shell);
         try {
-            shell.getOutputStream().close();
+            int served = 0;
             while (!shell.waitFor(PROCESS_SCAN_INTERVAL)) {
-                shell.descendants().forEach(secrets::inspect);
+                shell.descendants().forEach(inspector);
+                List<String> pending = Files.readAllLines(requests);
+                if (pending.size() > served) {
+                    shell.outputWriter().write(systemctl(node, pending.get(served++)) + "\n");
+                    shell.outputWriter().flush();
+                }
             }
         } finally {
             shell.descendants().forEach(ProcessHandle::destroyForcibly);
             shell.destroyForcibly();
         }
-        String text = new String(Files.readAllBytes(output), UTF_8);
-        assertThat(shell.exitValue()).as("on %s:%n%s%n%s", node, script, text).isZero();
-        token = Files.readString(tokenFile);
-        return text;
+        if (shell.exitValue() == 0) {
+            token = Files.readString(tokenFile);
+        }
+        return new Launcher.Result(
+                shell.exitValue(), new String(Files.readAllBytes(output), UTF_8), "");
     }
 }

@@ -20,7 +20,7 @@ import registry.it.Node;
 
 /**
  * A cluster with the security settings of {@code registry setup -acl}, on which a test follows the
- * backup and recovery guides. Tests write named batches of keys, and check which batches survive.
+ * guides. Tests write named batches of keys, and check which batches survive.
  */
 final class GuideSite implements AutoCloseable {
     static final String BACKUP_GUIDE = "backup-restore.md";
@@ -28,7 +28,7 @@ final class GuideSite implements AutoCloseable {
     static final String TOKEN = "7a1c6e52-93d4-4b0f-8c11-5e2f0d9ab377";
 
     private static final String SECRET_VALUE = "database-password";
-    private static final String GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    static final String GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
     private static final int BATCH_SIZE = 20;
 
@@ -46,7 +46,7 @@ final class GuideSite implements AutoCloseable {
                         .token(TOKEN)
                         .prepare();
         secrets = new SecretWatch(cluster.nodes(), TOKEN, SECRET_VALUE);
-        operator = new GuideOperator(secrets);
+        operator = new GuideOperator(secrets::inspect);
         operator.useToken(TOKEN);
     }
 
