@@ -484,7 +484,7 @@ migration_page=docs/guides/migrate-from-consul.md
 install_next_to_consul() {
     sed -n '/^```ini/,/^```$/{/```/!p}' "$migration_page" >"$work/$1/root/root/override.conf"
     on_host "$1" '
-        printf "#!/bin/sh\n[ \$2 = restore ] || cp /root/plain.snap \$3\n" >/usr/bin/consul; chmod +x /usr/bin/consul
+        printf "#!/bin/sh\n[ x\$2 != xsave ] || cp /root/plain.snap \$3\n" >/usr/bin/consul; chmod +x /usr/bin/consul
         printf "[Service]\nUser=consul\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n" >/etc/systemd/system/consul.service
         systemctl daemon-reload; systemctl enable --now consul
         find /etc/consul.d -printf "%p %m %u:%g %s\n" >before
@@ -496,7 +496,7 @@ install_next_to_consul() {
 # Runs each command of the migration guide on a server with data from a real Consul. Also switches a client agent, whose
 # configuration follows HashiCorp's deployment guide and therefore does not mention "server".
 part_migration() {
-    local data=consul-data/src/test/resources/consul line inside='' encrypt=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=
+    local data=consul-data/src/test/resources/consul line block='' inside='' encrypt=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=
     boot migration 10.0.0.13
     boot client 10.0.0.14
     cp "$data/plain.snap" "$data/plain-data-dir.tar.gz" "$work/migration/root/root"
@@ -524,11 +524,14 @@ END
     # shellcheck disable=SC2094 # The loop only reads the page.
     while IFS= read -r line <&3; do
         case $line in
-            '```sh') inside=yes ;;
-            '```') inside= ;;
-            *) [[ -z $inside ]] || on_host migration "$line" >"$work/last" 2>&1 || die "$line: $(cat "$work/last")" ;;
+            '```sh') inside=yes block= ;;
+            '```')
+                [[ -z $inside ]] || on_host migration "$block" >"$work/last" 2>&1 || die "$block$(cat "$work/last")"
+                inside=
+                ;;
+            *) block+=$line$'\n' ;;
         esac
-        if [[ $line == 'registry kv get -keys' ]]; then
+        if [[ $line == '```' && $block == *$'registry kv get -keys\n' ]]; then
             on_host migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
             on_host migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul would start again at the next boot"
             on_host client "$(sed -n '/^## 4\./,/^## 5\./{/^systemctl/p}' "$migration_page")" >"$work/last" 2>&1 || die "client: $(cat "$work/last")"

@@ -51,7 +51,7 @@ final class DocumentationTest {
 
     /**
      * The pages whose commands are run by a dedicated test: {@code QuickStartIT}, {@code
-     * MigrationIT} or {@code dev/test/packages-test.sh}.
+     * MigrationGuideIT} or {@code dev/test/packages-test.sh}.
      */
     private static final List<String> PAGES_WITH_OWN_TEST =
             List.of(

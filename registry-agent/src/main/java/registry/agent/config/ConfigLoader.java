@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -57,8 +58,14 @@ public final class ConfigLoader {
      * A compatibility report for a set of Consul configuration files. It lists the errors that
      * would prevent the agent from starting, the warnings, and the supported settings. An entry
      * about a single setting includes the name of the file that contains the setting.
+     *
+     * @param dataDir the value of {@code data_dir}, or null if the files do not set it
      */
-    public record Report(List<String> rejected, List<String> warnings, List<String> supported) {}
+    public record Report(
+            List<String> rejected,
+            List<String> warnings,
+            List<String> supported,
+            @Nullable Path dataDir) {}
 
     /** The result of {@link #validate}. The configuration is valid if there are no errors. */
     public record Validation(List<String> errors, List<String> warnings) {}
@@ -179,11 +186,12 @@ public final class ConfigLoader {
      */
     public static Report report(List<String> paths, String format) {
         var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
-        var report = new Report(new ArrayList<>(), loader.warnings, new ArrayList<>());
+        var report = new Report(new ArrayList<>(), loader.warnings, new ArrayList<>(), null);
         loader.report = report;
         // Set a placeholder, so that a missing data_dir is not reported as an error. Consul's
         // systemd unit usually passes the data directory as a flag instead of in a file.
-        loader.merged.put("data_dir", ".");
+        String placeholder = ".";
+        loader.merged.put("data_dir", placeholder);
         try {
             report.rejected().addAll(loader.load().errors());
         } catch (ConfigException e) {
@@ -198,7 +206,11 @@ public final class ConfigLoader {
                                     + "services outside the mesh. Traefik with connectAware serves no "
                                     + "route from the catalog; disable that option before you migrate");
         }
-        return report;
+        String dataDir = loader.merged.path("data_dir").asText(placeholder);
+        return dataDir.equals(placeholder)
+                ? report
+                : new Report(
+                        report.rejected(), report.warnings(), report.supported(), Path.of(dataDir));
     }
 
     private void reportError(ConfigException error) {

@@ -44,6 +44,7 @@ import registry.server.snapshot.RestoreUploader;
  */
 public final class ConsulMigration {
     private static final Logger log = LoggerFactory.getLogger(ConsulMigration.class);
+    private static final String MARKER_FILE = "consul-import";
     private static final Duration LEADER_WAIT_TIMEOUT = Duration.ofMinutes(1);
 
     private final Path dataDir;
@@ -62,13 +63,50 @@ public final class ConsulMigration {
      * file exists. Call this method before the database is created in the directory.
      */
     public static ConsulMigration begin(Path dataDir) throws IOException {
-        Path markerFile = dataDir.resolve("consul-import");
-        boolean isFirstStart = !Files.exists(dataDir.resolve("format"));
-        if (isFirstStart
-                && (ConsulState.isAt(dataDir) || ConsulAgentStateReader.existsIn(dataDir))) {
+        Path markerFile = dataDir.resolve(MARKER_FILE);
+        if (!hasOwnData(dataDir) && hasConsulData(dataDir)) {
             DurableFiles.replace(markerFile, new byte[0]);
         }
         return new ConsulMigration(dataDir, markerFile, Files.exists(markerFile));
+    }
+
+    /**
+     * Returns a warning if an agent would ignore Consul's data in the directory, or if that cannot
+     * be determined. Changes nothing.
+     *
+     * <p>The files do not show whether Consul or registry has the current data, because Consul may
+     * have been started by accident. The warning therefore leaves that decision to the operator.
+     *
+     * @param dataDir the directory, or null if the configuration files name none
+     */
+    public static Optional<String> importWarning(@Nullable Path dataDir) throws IOException {
+        String unchecked = "Cannot check whether Consul's data would be imported, because ";
+        if (dataDir == null) {
+            return Optional.of(unchecked + "the files do not set data_dir");
+        }
+        if (!Files.notExists(dataDir) && !Files.isExecutable(dataDir)) {
+            return Optional.of(unchecked + "this user cannot read " + dataDir);
+        }
+        if (!hasOwnData(dataDir)
+                || !hasConsulData(dataDir)
+                || Files.exists(dataDir.resolve(MARKER_FILE))) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                ("Consul's data in %s will not be imported, because registry already has its own "
+                                + "data there. If this node has been migrated, that is correct: "
+                                + "change nothing, because Consul's data is outdated. Only if you "
+                                + "have returned to Consul since, complete \"Roll back to Consul\" "
+                                + "in docs/guides/migrate-from-consul.md before you migrate again")
+                        .formatted(dataDir));
+    }
+
+    private static boolean hasOwnData(Path dataDir) {
+        return Files.exists(dataDir.resolve("format")) || Files.exists(dataDir.resolve("db"));
+    }
+
+    private static boolean hasConsulData(Path dataDir) throws IOException {
+        return ConsulState.isAt(dataDir) || ConsulAgentStateReader.existsIn(dataDir);
     }
 
     /**

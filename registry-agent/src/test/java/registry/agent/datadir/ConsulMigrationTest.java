@@ -12,6 +12,8 @@ import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ServiceAddress;
@@ -147,6 +149,31 @@ class ConsulMigrationTest {
         assertThat(ConsulMigration.begin(dir).nodeId("")).hasValue(id);
         Files.delete(dir.resolve("consul-import"));
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "node-id, true, false",
+        "node-id format, false, true",
+        "node-id db/CURRENT, false, true",
+        "node-id format db/CURRENT consul-import, true, false",
+        "node-id snapshots/backup.snap registry-old/format, true, false",
+        "format db/CURRENT, false, false"
+    })
+    void warnsExactlyWhenConsulDataIsNotImported(String files, boolean imports, boolean warns)
+            throws Exception {
+        for (String name : files.split(" ", -1)) {
+            file(name, "88ada96b-d328-722c-275e-3544b50d6acf");
+        }
+
+        assertThat(ConsulMigration.importWarning(dir).isPresent()).isEqualTo(warns);
+        assertThat(ConsulMigration.begin(dir).nodeId("").isPresent()).isEqualTo(imports);
+    }
+
+    @Test
+    void warnsIfDataDirIsUnknownButNotIfItIsNew() throws Exception {
+        assertThat(ConsulMigration.importWarning(null)).get().asString().contains("data_dir");
+        assertThat(ConsulMigration.importWarning(dir.resolve("missing"))).isEmpty();
     }
 
     @Test

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,6 +17,7 @@ import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.config.NotConfiguredException;
+import registry.agent.datadir.ConsulMigration;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
@@ -67,7 +69,8 @@ public final class OfflineCommands {
      *
      * @param agentFlags the unparsed flags of the {@code agent} command
      */
-    public static void validate(Flags flags, Terminal terminal, Flags agentFlags) {
+    public static void validate(Flags flags, Terminal terminal, Flags agentFlags)
+            throws IOException {
         boolean hasPid = flags.isGiven("pid");
         if (hasPid && (!flags.arguments().isEmpty() || flags.isOn("from-consul"))) {
             throw CommandException.usageError(
@@ -135,9 +138,11 @@ public final class OfflineCommands {
                 given.flags());
     }
 
-    private static void report(Flags flags, Terminal terminal) {
+    private static void report(Flags flags, Terminal terminal) throws IOException {
         ConfigLoader.Report report =
                 ConfigLoader.report(flags.arguments(), flags.get("config-format"));
+        List<String> warnings = new ArrayList<>(report.warnings());
+        ConsulMigration.importWarning(report.dataDir()).ifPresent(warnings::addFirst);
         if (flags.isJson()) {
             terminal.printJson(
                     new TreeMap<>(
@@ -145,12 +150,12 @@ public final class OfflineCommands {
                                     "Rejected",
                                     report.rejected(),
                                     "Warnings",
-                                    report.warnings(),
+                                    warnings,
                                     "Supported",
                                     report.supported())));
         } else {
             printSection(terminal, "Rejected (the agent will not start):", report.rejected());
-            printSection(terminal, "Ignored settings and other warnings:", report.warnings());
+            printSection(terminal, "Ignored settings and other warnings:", warnings);
             printSection(terminal, "Supported:", report.supported());
         }
         if (!report.rejected().isEmpty()) {
