@@ -29,7 +29,8 @@ import registry.it.Node;
  * run unchanged, except that the test replaces:
  *
  * <ul>
- *   <li>absolute paths with paths in the node's directory, and the example addresses with the node's;
+ *   <li>absolute paths with paths in the node's directory, and the example addresses with the
+ *       node's;
  *   <li>the user {@code registry} with the current user;
  *   <li>{@code systemctl} and {@code journalctl} with equivalents for the node's processes.
  * </ul>
@@ -212,7 +213,7 @@ final class GuideOperator {
     /** Applies the placeholders and the replacements that the class comment lists. */
     String localize(Node node, String text) throws IOException {
         Map<String, String> replacements = new HashMap<>();
-        for (String path : 
+        for (String path :
                 List.of(
                         "/usr/local/bin",
                         "/root",

@@ -54,7 +54,8 @@ final class HiddenSymptoms {
             case HAPROXY -> {
                 // The IDs of an HAProxy's other problems start with this one.
                 String outageId = Subject.HAPROXY.jsonValue() + ":" + worse.name();
-                yield worse.part().equals(outageId) && (incidentId + ":").startsWith(outageId + ":");
+                yield worse.part().equals(outageId)
+                        && (incidentId + ":").startsWith(outageId + ":");
             }
             case BACKEND -> worse.outage() && isOnSameNode && symptom.part().equals(worse.part());
             default -> false;

@@ -37,10 +37,14 @@ class MemberMetadataPublisherTest {
 
         failures.put("a", "x");
         publisher.announce("p:", failures);
-        assertThat(view.published).containsKeys("p:b", "p:c", "p:d", "p:e").doesNotContainKey("p:a");
+        assertThat(view.published)
+                .containsKeys("p:b", "p:c", "p:d", "p:e")
+                .doesNotContainKey("p:a");
 
         failures.remove("b");
         publisher.announce("p:", failures);
-        assertThat(view.published).containsKeys("p:a", "p:c", "p:d", "p:e").doesNotContainKey("p:b");
+        assertThat(view.published)
+                .containsKeys("p:a", "p:c", "p:d", "p:e")
+                .doesNotContainKey("p:b");
     }
 }

@@ -35,7 +35,6 @@ import registry.server.feature.HeapAdmission.Usage;
 import registry.server.kv.KvOp;
 import registry.server.session.SessionOp;
 
-
 /**
  * Follows each lasting problem of a host with each further failure of that host, through the real
  * summary and watch. The host {@code server1} runs HAProxy and one of two instances of {@code web}.

@@ -51,8 +51,7 @@ class MemberFindingsTest {
                 "n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, second));
         members.put(
                 "n2", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, first));
-        members.put(
-                "n3", "10.0.0.1", 0, State.LEFT, "", Map.of(MembershipView.CERTIFICATE, first));
+        members.put("n3", "10.0.0.1", 0, State.LEFT, "", Map.of(MembershipView.CERTIFICATE, first));
         members.put("n4", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, "/"));
         members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of());
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
