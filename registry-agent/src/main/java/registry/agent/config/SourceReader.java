@@ -102,17 +102,10 @@ final class SourceReader {
         }
     }
 
-    /**
-     * Parses HCL. Input that starts with an opening brace is parsed as JSON, which HCL allows. An
-     * HCL syntax error includes the line and column.
-     */
+    /** Parses HCL, which can also have JSON syntax. An error includes the line and column. */
     static JsonNode parseHcl(String name, byte[] text) {
-        String decoded = new String(text, StandardCharsets.UTF_8);
-        if (decoded.stripLeading().startsWith("{")) {
-            return parse(name, text);
-        }
         try {
-            return HclParser.parse(decoded);
+            return HclParser.parse(new String(text, StandardCharsets.UTF_8));
         } catch (HclParser.SyntaxException e) {
             throw new ConfigException(
                     "failed to parse %s:%d:%d: %s"

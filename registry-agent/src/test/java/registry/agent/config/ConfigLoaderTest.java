@@ -226,6 +226,19 @@ class ConfigLoaderTest {
     }
 
     @Test
+    void concatenatesRepeatedListsOnlyInHclFiles() throws ConfigException {
+        String json = "{\"services\": [{\"name\": \"%s\"}], \"services\": [{\"name\": \"%s\"}]}";
+        sources.write("d/1.hcl", "services = [{ name = \"a\" }] services = [{ name = \"b\" }]")
+                .write("d/2.hcl", json.formatted("c", "d"))
+                .write("d/3.json", json.formatted("e", "f"))
+                .path("d");
+
+        assertThat(sources.config().definitions().services())
+                .extracting(ServiceDefinition::name)
+                .containsExactly("a", "b", "c", "d", "f");
+    }
+
+    @Test
     void reportsLocationOfHclErrors() {
         assertThat(sources.file("a.hcl", "server = true\nservice {\n name = web }\n").loadError())
                 .isEqualTo(

@@ -1,22 +1,31 @@
 package registry.common.hcl;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.ByteArrayOutputStream;
 import java.math.BigInteger;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import registry.common.hcl.HclValue.Block;
+import registry.common.hcl.HclValue.Item;
+import registry.common.hcl.HclValue.Literal;
+import registry.common.hcl.HclValue.Sequence;
 
 /**
- * Parses HCL version 1 (github.com/hashicorp/hcl) into the equivalent JSON tree.
+ * Parses HCL version 1 (github.com/hashicorp/hcl). Interpolations such as {@code ${…}} are not
+ * evaluated.
  *
- * <p>A block becomes an object under its name, and each label adds a level: {@code key "a" { policy
- * = "read" }} becomes {@code {"key":{"a":{"policy":"read"}}}}. Repeated objects with the same name
- * become an array. For other repeated names the last value wins. Interpolations such as {@code
- * ${…}} are not evaluated.
+ * <p>A document that starts with an opening brace is in HCL's dialect of JSON, which allows
+ * repeated names and trailing commas, and has the escape sequences of Go.
+ *
+ * <p>ACL rules rely on this parser: a document that both this parser and Consul accept must have
+ * the same items in both.
  */
 public final class HclParser {
     /** The maximum nesting depth, which prevents a stack overflow. */
@@ -33,6 +42,9 @@ public final class HclParser {
     private static final Pattern WHITESPACE =
             Pattern.compile("(?:[ \\t\\r\\n]++|(?:#|//)[^\\n]*+|/\\*(?s:.*?)\\*/)*+");
 
+    private static final Pattern JSON_WHITESPACE = Pattern.compile("[ \\t\\r\\n]*+");
+    private static final Pattern JSON_START = Pattern.compile("\ufeff?[ \\t\\r\\n]*+\\{");
+
     /** An identifier or a number. */
     private static final Pattern WORD =
             Pattern.compile("[\\p{L}_][\\p{L}\\p{Nd}_.-]*+|[0-9-][\\p{L}\\p{Nd}_.+-]*+");
@@ -41,12 +53,14 @@ public final class HclParser {
             Pattern.compile("<<(-?)([\\p{L}\\p{Nd}_]+)[ \\t\\r]*\\n");
 
     private final String source;
+    private final boolean isJson;
     private final Matcher matcher;
     private int position;
     private int depth;
 
     private HclParser(String text) {
-        source = text.startsWith("\ufeff") ? text.substring(1) : text;
+        source = (text.startsWith("\ufeff") ? text.substring(1) : text).replace("\r\n", "\n");
+        isJson = isJson(text);
         matcher = WHITESPACE.matcher(source);
     }
 
@@ -73,22 +87,59 @@ public final class HclParser {
         }
     }
 
+    /** Returns whether a document uses the JSON syntax. */
+    public static boolean isJson(String text) {
+        return JSON_START.matcher(text).lookingAt();
+    }
+
+    /**
+     * Parses a complete document into the {@linkplain Block#toJson equivalent JSON tree}.
+     *
+     * @throws SyntaxException at the first syntax error
+     */
+    public static ObjectNode parse(String text) throws SyntaxException {
+        return parseDocument(text).toJson();
+    }
+
     /**
      * Parses a complete document.
      *
      * @throws SyntaxException at the first syntax error
      */
-    public static ObjectNode parse(String text) throws SyntaxException {
+    public static Block parseDocument(String text) throws SyntaxException {
         var parser = new HclParser(text);
-        ObjectNode root = NODES.objectNode();
-        while (parser.peek() != END) {
-            parser.item(root);
+        if (parser.peek() == '{' && parser.isJson) {
+            Block document = parser.object();
+            if (parser.peek() != END) {
+                throw parser.unexpected("the end of the input");
+            }
+            return document;
         }
-        return root;
+        var items = new ArrayList<Item>();
+        while (parser.peek() != END) {
+            items.add(parser.item());
+        }
+        return new Block(items);
+    }
+
+    /** Parses {@code "name": value}. */
+    private Item jsonItem() throws SyntaxException {
+        if (peek() != '"') {
+            throw unexpected("a name in double quotes");
+        }
+        String name = string();
+        if (!skip(':')) {
+            throw unexpected("':'");
+        }
+        var item = new Item(name, value());
+        if (!skip(',') && peek() != '}') {
+            throw unexpected("',' or '}'");
+        }
+        return item;
     }
 
     /** Parses {@code name = value}, {@code name { … }} or {@code name "label" { … }}. */
-    private void item(ObjectNode into) throws SyntaxException {
+    private Item item() throws SyntaxException {
         List<String> names = new ArrayList<>();
         while (Character.isLetter(peek()) || peek() == '_' || peek() == '"') {
             names.add(peek() == '"' ? string() : take(WORD));
@@ -102,50 +153,50 @@ public final class HclParser {
         if (peek() == '=' && names.size() > 1) {
             throw syntaxError(position, "found '=' after a block label, expected '{'");
         }
-        JsonNode value;
+        HclValue value;
         if (peek() == '=') {
             position++;
             value = value();
         } else if (peek() == '{') {
+            depth += names.size() - 1;
             value = object();
+            depth -= names.size() - 1;
             for (int i = names.size() - 1; i > 0; i--) {
-                value = NODES.objectNode().set(names.get(i), value);
+                value = new Block(List.of(new Item(names.get(i), value)));
             }
         } else {
             throw unexpected("'=' or '{' after a name");
         }
-        put(into, names.getFirst(), value);
         skip(',');
+        return new Item(names.getFirst(), value);
     }
 
-    private static void put(ObjectNode into, String name, JsonNode value) {
-        JsonNode before = into.get(name);
-        if (value.isObject() && before instanceof ObjectNode) {
-            into.set(name, NODES.arrayNode().add(before).add(value));
-        } else if (value.isObject()
-                && before instanceof ArrayNode list
-                && list.path(0).isObject()) {
-            list.add(value);
-        } else {
-            into.set(name, value);
-        }
+    private HclValue value() throws SyntaxException {
+        return switch (peek()) {
+            case '{' -> object();
+            case '[' -> list();
+            default -> new Literal(literal());
+        };
     }
 
-    private JsonNode value() throws SyntaxException {
+    private JsonNode literal() throws SyntaxException {
         int first = peek();
         int start = position;
         return switch (first) {
             case '"' -> NODES.textNode(string());
-            case '<' -> NODES.textNode(heredoc());
-            case '{' -> object();
-            case '[' -> list();
             default -> {
+                if (first == '<' && !isJson) {
+                    yield NODES.textNode(heredoc());
+                }
                 if (first == '-' || (first >= '0' && first <= '9')) {
                     yield number(start, take(WORD));
                 }
                 String word = take(WORD);
                 if (word.equals("true") || word.equals("false")) {
                     yield NODES.booleanNode(word.equals("true"));
+                }
+                if (word.equals("null") && isJson) {
+                    yield NODES.nullNode();
                 }
                 throw word.isEmpty()
                         ? unexpected("a value")
@@ -185,30 +236,34 @@ public final class HclParser {
                 : NODES.numberNode(value);
     }
 
-    private ObjectNode object() throws SyntaxException {
+    private Block object() throws SyntaxException {
         enterNested();
-        ObjectNode object = NODES.objectNode();
+        var items = new ArrayList<Item>();
         while (!skip('}')) {
             if (peek() == END) {
                 throw unexpected("'}'");
             }
-            item(object);
+            items.add(isJson ? jsonItem() : item());
         }
         depth--;
-        return object;
+        return new Block(items);
     }
 
-    private ArrayNode list() throws SyntaxException {
+    private Sequence list() throws SyntaxException {
         enterNested();
-        ArrayNode list = NODES.arrayNode();
+        var elements = new ArrayList<HclValue>();
         while (!skip(']')) {
-            list.add(value());
+            if (isJson && peek() == '[') {
+                // Consul silently skips the rest of the enclosing object.
+                throw syntaxError(position, "found a list in a list, which is not supported");
+            }
+            elements.add(value());
             if (!skip(',') && peek() != ']') {
                 throw unexpected("',' or ']'");
             }
         }
         depth--;
-        return list;
+        return new Sequence(elements);
     }
 
     /** Consumes the bracket that opens an object or a list, and checks the nesting depth. */
@@ -221,8 +276,8 @@ public final class HclParser {
 
     /** Skips whitespace and comments, and returns the next character or {@link #END}. */
     private int peek() throws SyntaxException {
-        take(WHITESPACE);
-        if (source.startsWith("/*", position)) {
+        take(isJson ? JSON_WHITESPACE : WHITESPACE);
+        if (!isJson && source.startsWith("/*", position)) {
             throw syntaxError(position, "unterminated comment");
         }
         return position < source.length() ? source.charAt(position) : END;
@@ -259,9 +314,10 @@ public final class HclParser {
             } else if (c == '\n') {
                 break;
             } else if (c == '\\') {
-                content.appendCodePoint(escapeSequence());
+                position--;
+                content.append(escapeSequences());
                 continue;
-            } else if (c == '$' && source.startsWith("{", position)) {
+            } else if (c == '$' && !isJson && source.startsWith("{", position)) {
                 content.append(c);
                 c = source.charAt(position++);
                 braces = 1;
@@ -271,23 +327,44 @@ public final class HclParser {
         throw syntaxError(start, "unterminated string");
     }
 
-    private int escapeSequence() throws SyntaxException {
-        int start = position - 1;
+    /**
+     * Parses consecutive escape sequences. As in Go, a hexadecimal or octal sequence is one byte,
+     * so a character can take several.
+     */
+    private String escapeSequences() throws SyntaxException {
+        int start = position;
+        var bytes = new ByteArrayOutputStream();
+        while (source.startsWith("\\", position)) {
+            bytes.writeBytes(escapeSequence());
+        }
+        try {
+            return StandardCharsets.UTF_8
+                    .newDecoder()
+                    .decode(ByteBuffer.wrap(bytes.toByteArray()))
+                    .toString();
+        } catch (CharacterCodingException e) {
+            throw syntaxError(start, "escape sequences are not valid UTF-8");
+        }
+    }
+
+    private byte[] escapeSequence() throws SyntaxException {
+        int start = position++;
         char c = position < source.length() ? source.charAt(position++) : '\0';
         int plain = "abfnrtv\"\\".indexOf(c);
         return switch (c) {
-            case 'x' -> codePoint(start, 2, 16);
-            case 'u' -> codePoint(start, 4, 16);
-            case 'U' -> codePoint(start, 8, 16);
-            case '0', '1', '2', '3', '4', '5', '6', '7' -> {
+            case 'x' -> new byte[] {(byte) codePoint(start, 2, 16)};
+            case 'u', 'U' ->
+                    Character.toString(codePoint(start, c == 'u' ? 4 : 8, 16))
+                            .getBytes(StandardCharsets.UTF_8);
+            case '0', '1', '2', '3' -> {
                 position--;
-                yield codePoint(start, 3, 8);
+                yield new byte[] {(byte) codePoint(start, 3, 8)};
             }
             default -> {
                 if (plain < 0) {
                     throw syntaxError(start, "invalid escape sequence");
                 }
-                yield "\u0007\b\f\n\r\t\u000b\"\\".charAt(plain);
+                yield new byte[] {(byte) "\u0007\b\f\n\r\t\u000b\"\\".charAt(plain)};
             }
         };
     }
@@ -304,7 +381,8 @@ public final class HclParser {
             }
             value = value * radix + digit;
         }
-        if (value > Character.MAX_CODE_POINT) {
+        if (value > Character.MAX_CODE_POINT
+                || (value >= Character.MIN_SURROGATE && value <= Character.MAX_SURROGATE)) {
             throw syntaxError(start, "escape sequence is not a valid code point");
         }
         return (int) value;
@@ -322,11 +400,14 @@ public final class HclParser {
         }
         boolean indented = !matcher.group(1).isEmpty();
         String marker = matcher.group(2);
-        Matcher end = Pattern.compile("(?md)^([ \\t]*)" + marker + "[ \\t\\r]*$").matcher(source);
+        // In Consul, the end marker has no trailing spaces, and that of <<-END must be indented.
+        int minLength = marker.codePointCount(0, marker.length()) + (indented ? 1 : 0);
+        String endLine = "(?md)^(?=.{" + minLength + "})([\\s&&[^\\n]]*+)" + marker + "\\r*+$";
+        Matcher end = Pattern.compile(endLine).matcher(source);
         if (!end.find(position)) {
             throw syntaxError(start, "unterminated heredoc: missing the end marker " + marker);
         }
-        String content = source.substring(position, end.start()).replace("\r\n", "\n");
+        String content = source.substring(position, end.start());
         position = end.end();
         String indent = end.group(1);
         return indented
@@ -347,7 +428,7 @@ public final class HclParser {
             word = "a word";
         } else if (first == END) {
             word = "the end of the input";
-        } else if ("=,{}[]".indexOf(first) >= 0) {
+        } else if ("=:,{}[]".indexOf(first) >= 0) {
             word = "'" + (char) first + "'";
         } else {
             String found = Character.toString(source.codePointAt(position));
