@@ -2053,7 +2053,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: The snapshot was restored. For a Consul snapshot, the body lists the imported and skipped entries. Otherwise, the body is empty.
+          description: The snapshot was restored. For a Consul snapshot, the body lists the imported and skipped entries, and names each unreadable ACL policy. Otherwise, the body is empty.
           content:
             text/plain:
               schema: {type: string}

@@ -19,6 +19,7 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.common.acl.PolicyParser;
 import registry.common.acl.Rule;
 import registry.common.util.ByteArrays;
 import registry.server.acl.AclOp;
@@ -26,6 +27,7 @@ import registry.server.acl.AclTables;
 import registry.server.acl.StoredToken;
 import registry.server.authmethod.AuthMethodOp;
 import registry.server.state.Op;
+import registry.server.state.State;
 
 /**
  * Converts the ACL tokens, policies and roles in Consul's snapshots and Raft log to state store
@@ -143,24 +145,25 @@ final class AclImporter {
         };
     }
 
-    /**
-     * Converts the rules of a legacy token to a policy. Before Consul 1.4, a token had its own
-     * rules, and every rule matched a prefix.
-     */
+    /** Returns a message for each policy whose rules cannot be read. */
+    static List<String> unreadablePolicies(State state) {
+        return state.table(AclTables.POLICIES).rows().values().stream()
+                .flatMap(policy -> PolicyParser.findError(policy).stream())
+                .sorted()
+                .toList();
+    }
+
+    /** Converts the rules of a legacy token, from before Consul 1.4, to a policy. */
     private static AclPolicy legacyPolicy(String accessorId, String rules) throws IOException {
         String name = "legacy-" + accessorId;
         String id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
         List<Rule> parsed;
         try {
-            parsed = Rule.parse(rules);
+            parsed = PolicyParser.parseLegacy(rules);
         } catch (ApiException e) {
             throw new IOException("token " + accessorId + ": " + e.text(), e);
         }
-        String prefixes =
-                parsed.stream()
-                        .map(rule -> new Rule(rule.resource(), true, rule.name(), rule.access()))
-                        .map(Rule::toString)
-                        .collect(Collectors.joining("\n"));
+        String prefixes = parsed.stream().map(Rule::toString).collect(Collectors.joining("\n"));
         return AclPolicy.of(id, name, "", prefixes);
     }
 

@@ -144,7 +144,10 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                         FeatureLevels.usedByRows(state),
                         state.tables(),
                         indexes),
-                new ImportReport(countImported(state, agents.size()), skipped));
+                new ImportReport(
+                        countImported(state, agents.size()),
+                        skipped,
+                        AclImporter.unreadablePolicies(state)));
     }
 
     /**

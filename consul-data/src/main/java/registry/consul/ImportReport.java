@@ -1,5 +1,6 @@
 package registry.consul;
 
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
@@ -8,13 +9,31 @@ import java.util.stream.Collectors;
  *
  * @param imported the number of imported objects, by kind
  * @param skipped the number of skipped objects, by kind
+ * @param unreadablePolicies a message for each imported ACL policy whose rules cannot be read
  */
-public record ImportReport(Map<String, Integer> imported, Map<String, Integer> skipped) {
-    /**
-     * Returns the report as text. The first line counts the imported objects. If any objects were
-     * skipped, a second line counts the skipped objects.
-     */
+public record ImportReport(
+        Map<String, Integer> imported,
+        Map<String, Integer> skipped,
+        List<String> unreadablePolicies) {
+    /** Returns the {@link #summary}, followed by a line for each warning. */
     public String text() {
+        return warnings().stream()
+                .map("\nWarning: "::concat)
+                .collect(Collectors.joining("", summary(), ""));
+    }
+
+    /** Returns the problems that an operator must fix after the import. */
+    public List<String> warnings() {
+        return unreadablePolicies.stream()
+                .map("tokens are denied until their policy is updated: "::concat)
+                .toList();
+    }
+
+    /**
+     * Returns a line that counts the imported objects. If any objects were skipped, a second line
+     * counts the skipped objects.
+     */
+    public String summary() {
         String text = "Imported from Consul: " + list(imported);
         return skipped.isEmpty() ? text : text + "\nSkipped: " + list(skipped);
     }

@@ -250,7 +250,8 @@ public final class ConsulMigration {
         } finally {
             Files.deleteIfExists(archive);
         }
-        imported.report().text().lines().forEach(log::info);
+        imported.report().summary().lines().forEach(log::info);
+        imported.report().warnings().forEach(log::warn);
     }
 
     /**

@@ -4,10 +4,11 @@ import static registry.cli.client.AgentConnection.decode;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import registry.api.AclDenial;
 import registry.api.AclPolicy;
 import registry.api.AclReplication;
@@ -21,6 +22,7 @@ import registry.cli.terminal.TextTable;
 import registry.common.acl.AccessLevel;
 import registry.common.acl.CompiledPolicy;
 import registry.common.acl.Permission;
+import registry.common.acl.PolicyParser;
 import registry.common.acl.Resource;
 import registry.common.acl.Rule;
 import registry.common.cli.Flags;
@@ -194,32 +196,17 @@ public final class AclCommands {
                 decode(
                         agent.getJson(errorPrefix, AclKind.TOKEN.path(id), query),
                         AclTokenExpansion.class);
-        var all = new ArrayList<Rule>();
-        for (AclPolicy policy : token.expandedPolicies()) {
-            all.addAll(Rule.parse(policy.rules()));
-        }
-        boolean allowsByDefault = token.defaultPolicy().equals("allow");
-        CompiledPolicy rules = CompiledPolicy.of(all, allowsByDefault);
-        Rule deciding = rules.decidingRule(permission);
-        String policyName = null;
-        for (AclPolicy policy : token.expandedPolicies()) {
-            if (Rule.parse(policy.rules()).contains(deciding)) {
-                policyName = policy.name();
-            }
-        }
-        boolean isAllowed = rules.allows(permission);
-        String source =
-                policyName == null
-                        ? "the default policy"
-                        : "policy \"%s\": %s".formatted(policyName, deciding);
-        String verdict = "%s: %s, by %s".formatted(permission, isAllowed ? "yes" : "no", source);
+        Decision decision = decide(token, permission);
+        boolean isAllowed = decision.isAllowed();
+        String verdict =
+                "%s: %s, %s".formatted(permission, isAllowed ? "yes" : "no", decision.reason());
         if (flags.isJson()) {
             terminal.printJson(
                     Json.mapper()
                             .createObjectNode()
                             .put("Allowed", isAllowed)
-                            .put("Policy", policyName)
-                            .put("Rule", policyName == null ? null : String.valueOf(deciding)));
+                            .put("Policy", decision.policy())
+                            .put("Rule", decision.rule()));
         } else if (isAllowed) {
             terminal.println(verdict);
         } else {
@@ -228,6 +215,39 @@ public final class AclCommands {
         if (!isAllowed) {
             throw new CommandException("", EXIT_DENIED);
         }
+    }
+
+    /**
+     * The result of {@code acl check}.
+     *
+     * @param policy the name of the deciding policy, or null for the default policy
+     * @param rule the deciding rule, or null for the default policy and for an unreadable policy
+     */
+    private record Decision(
+            boolean isAllowed, @Nullable String policy, @Nullable String rule, String reason) {}
+
+    private static Decision decide(AclTokenExpansion token, Permission permission) {
+        var policyByRule = new HashMap<Rule, String>();
+        for (AclPolicy policy : token.expandedPolicies()) {
+            Optional<String> error = PolicyParser.findError(policy);
+            if (error.isPresent()) {
+                return new Decision(false, policy.name(), null, "because " + error.get());
+            }
+            PolicyParser.parseStored(policy.rules())
+                    .forEach(rule -> policyByRule.put(rule, policy.name()));
+        }
+        boolean allowsByDefault = token.defaultPolicy().equals("allow");
+        CompiledPolicy rules = CompiledPolicy.of(policyByRule.keySet(), allowsByDefault);
+        boolean isAllowed = rules.allows(permission);
+        Rule rule = rules.decidingRule(permission);
+        String policy = policyByRule.get(rule);
+        return policy == null
+                ? new Decision(isAllowed, null, null, "by the default policy")
+                : new Decision(
+                        isAllowed,
+                        policy,
+                        rule.toString(),
+                        "by policy \"%s\": %s".formatted(policy, rule));
     }
 
     private static Permission parsePermission(String word, String name) {

@@ -184,6 +184,22 @@ class AclCommandsTest {
     }
 
     @Test
+    void checkIgnoresUnknownNamesAndDeniesTokenWithUnreadablePolicy() {
+        String token =
+                """
+                {"AccessorID":"a","AgentACLDefaultPolicy":"allow","ExpandedPolicies":[
+                {"Name":"one","Rules":"kv = 1 acl = \\"read\\""},{"Name":"two","Rules":"%s"}]}
+                """;
+        line.on("GET /v1/acl/token/self?expanded=", 200, token.formatted(""));
+        line.on("GET /v1/acl/token/" + ID + "?expanded=", 200, token.formatted("key {"));
+
+        assertThat(line.run("acl", "check", "acl:read").out()).contains("yes, by policy \"one\"");
+        var denied = line.run("acl", "check", "-id=" + ID, "acl:read");
+        assertThat(denied.code()).isEqualTo(2);
+        assertThat(denied.err()).contains("no, because policy \"two\" is unreadable: ");
+    }
+
+    @Test
     void listsDenialsWithMissingRule() {
         line.on(
                 "GET /v1/acl/denials",

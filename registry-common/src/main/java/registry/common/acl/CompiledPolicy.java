@@ -20,8 +20,7 @@ import registry.common.util.Sha256;
  * same decisions, so their tokens can share cached responses.
  *
  * <p>An exact match takes precedence, followed by the longest matching prefix, and then the default
- * policy. Among rules for the same name or prefix, {@code deny} wins, followed by the highest
- * access level.
+ * policy. Among rules for the same name or prefix, {@link Rule#overrides} decides.
  */
 public final class CompiledPolicy {
     public static final List<Rule> EVERYTHING = Rule.everywhere(AccessLevel.WRITE);
@@ -86,7 +85,7 @@ public final class CompiledPolicy {
     static CompiledPolicy compile(PolicySource source) {
         List<Rule> rules =
                 source.texts().stream()
-                        .flatMap(text -> Rule.parse(text, name -> {}).stream())
+                        .flatMap(text -> PolicyParser.parseStored(text).stream())
                         .toList();
         return new CompiledPolicy(rules, source.allowByDefault(), source);
     }
@@ -210,10 +209,7 @@ public final class CompiledPolicy {
         }
 
         private static Rule stronger(Rule a, Rule b) {
-            boolean first =
-                    a.access() == AccessLevel.DENY
-                            || (b.access() != AccessLevel.DENY && a.access().includes(b.access()));
-            return first ? a : b;
+            return a.overrides(b) ? a : b;
         }
 
         Rule of(String name) {

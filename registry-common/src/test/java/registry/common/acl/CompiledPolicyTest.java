@@ -123,7 +123,7 @@ final class CompiledPolicyTest {
                 "key = 1 | Failed to parse ACL rules: expected key \"NAME\" { policy = \"…\" }",
                 "sevice \"x\" { policy = \"read\" } | Failed to parse ACL rules: unknown name \"sevice\"",
                 "acl_prefix \"x\" { policy = \"read\" } | Failed to parse ACL rules: unknown name \"acl_prefix\"",
-                "key \"x\" { policy = \"read\" sentinel { } } | Failed to parse ACL rules: unknown name \"sentinel\"",
+                "key \"x\" { policy = \"read\" polcy = 1 } | Failed to parse ACL rules: unknown name \"polcy\"",
             })
     void parseErrorsIncludeValueAndPosition(String text, String error) {
         assertThatThrownBy(() -> Rule.parse(text))
@@ -157,6 +157,7 @@ final class CompiledPolicyTest {
                 List.of(
                         new Rule(Resource.KEY, true, "a\"b\\", AccessLevel.LIST),
                         new Rule(Resource.NODE, false, "n1", AccessLevel.DENY),
+                        new Rule(Resource.NODE, false, "n2", AccessLevel.WRITE, true),
                         new Rule(Resource.OPERATOR, true, "", AccessLevel.WRITE));
         for (Rule rule : rules) {
             assertThat(Rule.parse(rule.toString())).containsExactly(rule);

@@ -322,7 +322,11 @@ public final class AclRequestParser {
                                 + "policy is not permitted");
             }
             requireName(POLICY_NAME, "Policy", policy.name());
-            Rule.parse(policy.rules());
+            // An imported policy can have rules that the API rejects. They may stay unchanged.
+            AclPolicy stored = state.table(AclTables.POLICIES).get(request.name());
+            if (stored == null || !stored.rules().equals(policy.rules())) {
+                Rule.parse(policy.rules());
+            }
             return new AclOp.PutPolicy(
                     AclObjects.withoutIndex(policy).withId(idOf(request)),
                     request.name().isEmpty());

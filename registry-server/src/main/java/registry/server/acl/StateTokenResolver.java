@@ -18,6 +18,7 @@ import registry.api.Node;
 import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
 import registry.common.acl.DefaultPolicy;
+import registry.common.acl.PolicyParser;
 import registry.common.acl.ResolvedToken;
 import registry.common.identity.MembershipView;
 import registry.common.limit.MemoryBudget;
@@ -99,9 +100,15 @@ public final class StateTokenResolver implements TokenResolver {
         Caller caller = current.callers.get(secret);
         if (caller == null || Instant.now().isAfter(caller.expiresAt)) {
             AclToken token = token(state, secret);
+            CompiledPolicy rules;
+            try {
+                rules = compile(grant(state, token));
+            } catch (ApiException e) {
+                throw unreadablePolicy(state, token);
+            }
             caller =
                     new Caller(
-                            new Authorizer(token.accessorId(), compile(grant(state, token))),
+                            new Authorizer(token.accessorId(), rules),
                             ResolvedToken.expiresAt(token.expirationTime()));
             if (secret.isEmpty() || secret.equals(token.secretId())) {
                 current.callers.put(secret, caller);
@@ -118,6 +125,15 @@ public final class StateTokenResolver implements TokenResolver {
                 rules,
                 RULES_OVERHEAD_BYTES + BYTES_PER_POLICY_CHARACTER * characters);
         return rules;
+    }
+
+    private ApiException unreadablePolicy(State state, AclToken token) {
+        String error =
+                policies(state, token).stream()
+                        .flatMap(policy -> PolicyParser.findError(policy).stream())
+                        .findFirst()
+                        .orElseThrow();
+        return new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied: " + error);
     }
 
     /**

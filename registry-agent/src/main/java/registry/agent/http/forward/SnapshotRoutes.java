@@ -107,7 +107,8 @@ final class SnapshotRoutes {
                 imported.writeTo(out);
             }
             Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
-            log.info("converted Consul snapshot: {}", imported.report().text());
+            log.info("converted Consul snapshot: {}", imported.report().summary());
+            imported.report().warnings().forEach(log::warn);
             return Optional.of(imported.report().text());
         } catch (IOException e) {
             throw ApiException.rejected(DurableFiles.explain(e));

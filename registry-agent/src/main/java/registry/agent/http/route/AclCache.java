@@ -142,7 +142,7 @@ public final class AclCache {
 
     /**
      * Tracks whether the servers have ACLs enabled, by repeatedly asking them to resolve the
-     * anonymous token. The request succeeds only if ACLs are enabled.
+     * anonymous token. They accept or deny that token only if ACLs are enabled.
      */
     private void trackAclStatus() {
         long index = 0;
@@ -153,8 +153,8 @@ public final class AclCache {
                     setEnabled(true);
                 } catch (ApiException e) {
                     boolean disabled = e.kind() == ApiException.Kind.ACL_DISABLED;
-                    if (disabled) {
-                        setEnabled(false);
+                    if (disabled || e.kind() == ApiException.Kind.FORBIDDEN) {
+                        setEnabled(!disabled);
                     }
                     index = 0;
                     Thread.sleep(disabled ? ACL_STATUS_POLL_INTERVAL : RETRY_DELAY);
