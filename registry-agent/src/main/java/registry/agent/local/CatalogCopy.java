@@ -4,6 +4,7 @@ import static registry.agent.local.LocalTables.NODE;
 import static registry.agent.local.LocalTables.group;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -11,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.agent.local.CatalogWrite.Deregister;
 import registry.agent.local.CatalogWrite.Register;
@@ -170,10 +172,13 @@ final class CatalogCopy {
 
     /**
      * Returns the writes that make a group's entries equal to the local state, in the order in
-     * which to send them. The caller holds the lock of the tables, so that the definitions and the
-     * token belong together.
+     * which to send them. Failing checks go first, and old checks are removed last, because an
+     * instance without checks is passing. The caller holds the lock of the tables, so that the
+     * definitions and the token belong together.
+     *
+     * @param isRejected tests whether the servers reject the writes of a group
      */
-    List<CatalogWrite> plan(String group, LocalTables tables) {
+    List<CatalogWrite> plan(String group, LocalTables tables, Predicate<String> isRejected) {
         SyncEntry desired = tables.desiredState(group);
         NodeService service = desired.service();
         NodeService known = services.get(group);
@@ -192,27 +197,41 @@ final class CatalogCopy {
         if (removesService) {
             writes.add(new Deregister(known == null ? group : known.id(), ""));
         }
-        Set<String> candidates = new TreeSet<>(checkIds(group));
-        candidates.addAll(unconfirmed);
-        for (String id : candidates) {
-            // A check that has moved to another group stays until that group replaces it.
-            if (tables.checkEntry(id) == null && (!removesService || isInOtherGroup(id, group))) {
-                writes.add(new Deregister("", id));
-            }
-        }
+        boolean sendsService =
+                service != null && (isServiceUnconfirmed(group) || !service.equals(known));
         List<HealthCheck> changed = new ArrayList<>();
         for (HealthCheck check : desired.checks()) {
             String id = group(check.checkId());
             if (!token.isEmpty() && isInOtherGroup(id, group)) {
                 writes.add(new Deregister("", id));
             }
-            if (removesService || unconfirmed.contains(id) || !check.equals(checks.get(id))) {
+            // If the instance has been removed unnoticed, it must not return without its failures.
+            boolean isNeeded = sendsService && Severity.of(check) != Severity.PASSING;
+            if (removesService
+                    || isNeeded
+                    || unconfirmed.contains(id)
+                    || !check.equals(checks.get(id))) {
                 changed.add(check);
             }
         }
-        boolean sendsService =
-                service != null && (isServiceUnconfirmed(group) || !service.equals(known));
+        changed.sort(Comparator.comparing(Severity::of).reversed());
         addRegistrations(writes, token, tables.node(), sendsService ? service : null, changed);
+
+        Set<String> candidates = new TreeSet<>(checkIds(group));
+        candidates.addAll(unconfirmed);
+        for (String id : candidates) {
+            LocalCheck local = tables.checkEntry(id);
+            // A check that has moved to another group stays until that group replaces it, unless
+            // that group cannot.
+            boolean isObsolete =
+                    local == null
+                            || (!local.group().equals(group)
+                                    && checkIds(group).contains(id)
+                                    && isRejected.test(local.group()));
+            if (isObsolete && (!removesService || isInOtherGroup(id, group))) {
+                writes.add(new Deregister("", id));
+            }
+        }
         if (group.equals(NODE) && !tables.node().equals(node)) {
             writes.add(Register.ofNode(tables.node()));
         }

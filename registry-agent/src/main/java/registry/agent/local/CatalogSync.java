@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.limit.LogRateLimiter;
@@ -38,7 +39,7 @@ import registry.common.task.Loop;
  * <ol>
  *   <li><b>Push.</b> A group that changes locally becomes dirty. A dirty group is pushed when no
  *       earlier push of the group, or of one of its check IDs, is in flight. An older state
- *       therefore cannot overtake a newer one.
+ *       therefore cannot overtake a newer one. {@link PushOrder} lets failures go first.
  *   <li><b>Full sync.</b> Read the node's entries into the copy, and mark every group as dirty.
  *       This also removes entries that the agent does not know. A full sync runs at startup, and
  *       then every four to five minutes.
@@ -76,6 +77,16 @@ final class CatalogSync implements AutoCloseable {
     /** The limit on concurrent pushes for which no client is waiting. */
     private static final int MAX_BACKGROUND_PUSHES = 16;
 
+    private static final String UNKNOWN_SERVICE_TOKEN =
+            ErrorTexts.ACL_NOT_FOUND
+                    + ": the token of the registration was deleted or has expired; register the "
+                    + "service again with a valid token";
+
+    private static final String UNKNOWN_AGENT_TOKEN =
+            ErrorTexts.ACL_NOT_FOUND
+                    + ": the servers do not know the agent's token; set acl.tokens.agent to a "
+                    + "valid token";
+
     private final LocalTables localTables;
     private final CatalogClient client;
     private final Clock clock;
@@ -104,6 +115,11 @@ final class CatalogSync implements AutoCloseable {
     private final Map<String, List<CompletableFuture<Boolean>>> waiters = new LinkedHashMap<>();
     private final Map<String, Push> inFlight = new HashMap<>();
     private final Set<String> checksInFlight = new HashSet<>();
+    private final PushOrder order;
+
+    /** The groups that are waiting for their {@linkplain PushOrder#prerequisites prerequisites}. */
+    private final Set<String> held = new HashSet<>();
+
     private final Map<String, String> rejections = new HashMap<>();
     private final List<CompletableFuture<?>> watches = new ArrayList<>();
     private int backgroundPushes;
@@ -137,6 +153,7 @@ final class CatalogSync implements AutoCloseable {
         this.client = client;
         this.clock = clock;
         this.random = random;
+        this.order = new PushOrder(localTables, copy, inFlight);
         this.lastPushNanos = clock.nanos();
         this.wakeUpNanos = lastPushNanos;
         this.loop = new Loop("anti-entropy", clock, this::step);
@@ -232,27 +249,54 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    /** Starts a push. Returns false if the group must wait for a push that is in flight. */
+    /** Starts a push. Returns false if the group must wait for another push. */
     private boolean tryPush(String group) {
         if (inFlight.containsKey(group)) {
             return false;
         }
         List<CatalogWrite> writes;
+        List<String> prerequisites;
+        Severity severity;
         synchronized (localTables) {
             takeLocalChanges();
-            writes = hasSynced || copy.hasGroup(group) ? copy.plan(group, localTables) : List.of();
+            writes =
+                    hasSynced || copy.hasGroup(group)
+                            ? copy.plan(group, localTables, this::isRejected)
+                            : List.of();
+            prerequisites = writes.isEmpty() ? List.of() : order.prerequisites(group, hasSynced);
+            severity = PushOrder.severity(group, localTables.desiredState(group));
         }
-        Push push = Push.of(group, writes, waiters.getOrDefault(group, List.of()));
+        if (!prerequisites.stream().allMatch(this::canWithdraw)) {
+            held.add(group);
+            return false;
+        }
+        held.remove(group);
+        Push push =
+                Push.of(
+                        group,
+                        severity,
+                        prerequisites,
+                        writes,
+                        waiters.getOrDefault(group, List.of()));
         if (couldOvertake(push)) {
             return false;
         }
         copy.startPush(group);
         waiters.remove(group);
         inFlight.put(group, push);
+        push.withdrawn().forEach(service -> inFlight.put(service, push));
         checksInFlight.addAll(push.checkIds());
         backgroundPushes += push.waiters().isEmpty() ? 1 : 0;
         sendNext(push);
         return true;
+    }
+
+    private boolean isRejected(String group) {
+        return rejections.containsKey(group) && !order.isUncertain(group);
+    }
+
+    private boolean canWithdraw(String group) {
+        return !group.equals(NODE) && rejections.containsKey(group) && !inFlight.containsKey(group);
     }
 
     private boolean couldOvertake(Push push) {
@@ -276,6 +320,12 @@ final class CatalogSync implements AutoCloseable {
             return;
         }
         endPush(push);
+        order.onPushed(push.group());
+        if (!push.skipped().isEmpty()) {
+            push.waiters().forEach(waiter -> waiter.complete(false));
+            recordRejection(push.group(), push.skipped().getFirst(), false);
+            return;
+        }
         if (push.group().equals(NODE) && hasSynced) {
             nameProblem = null;
         }
@@ -299,6 +349,10 @@ final class CatalogSync implements AutoCloseable {
     }
 
     private void onWriteFailed(Push push, ApiException error) {
+        if (push.group().equals(NODE) && error.kind().isRejection()) {
+            skipRejectedNodeWrite(push, error);
+            return;
+        }
         if (error.kind() == ApiException.Kind.FORBIDDEN
                 && push.node() != null
                 && push.remaining().size() > 1
@@ -316,9 +370,7 @@ final class CatalogSync implements AutoCloseable {
         }
         push.remaining().forEach(write -> copy.invalidate(push.group(), write));
         endPush(push);
-        if (error.kind() == ApiException.Kind.REFUSED
-                && !push.changesService()
-                && !push.group().equals(NODE)) {
+        if (error.kind() == ApiException.Kind.REFUSED && !push.changesService()) {
             // Another client may have deregistered the service of these checks.
             copy.invalidateService(push.group());
             dirty.add(push.group());
@@ -326,19 +378,54 @@ final class CatalogSync implements AutoCloseable {
             return;
         }
         push.waiters().forEach(waiter -> waiter.complete(false));
-        switch (error.kind()) {
-            case OVERLOADED, NO_LEADER, TIMEOUT, UNKNOWN, RESULT_LOST, INTERNAL -> {
-                // An internal error may concern only this group, so it does not stop the others.
-                paused |= error.kind() != ApiException.Kind.INTERNAL;
-                logFailure(error);
-                scheduleFullSync(RETRY_DELAY);
-            }
-            default -> recordRejection(push.group(), error);
+        if (error.kind().isRejection()) {
+            boolean hasOwnToken =
+                    push.remaining().getFirst() instanceof CatalogWrite.Register register
+                            && !register.token().isEmpty();
+            recordRejection(push.group(), error, hasOwnToken);
+            return;
         }
+        order.onUnknownOutcome(push.group());
+        releaseHeldWaiters();
+        // An internal error may concern only this group, so it does not stop the others.
+        paused |= error.kind() != ApiException.Kind.INTERNAL;
+        logFailure(error);
+        scheduleFullSync(RETRY_DELAY);
+    }
+
+    /**
+     * Continues the node's push after a rejection. The node's checks are independent, so one that
+     * is rejected must not keep the others, such as maintenance mode, out of the catalog.
+     */
+    private void skipRejectedNodeWrite(Push push, ApiException error) {
+        CatalogWrite write = push.remaining().removeFirst();
+        List<HealthCheck> checks =
+                write instanceof CatalogWrite.Register register ? register.checks() : List.of();
+        if (checks.size() > 1) {
+            for (HealthCheck check : checks.reversed()) {
+                push.remaining().addFirst(CatalogWrite.Register.ofCheck(localTables.node(), check));
+            }
+        } else {
+            copy.invalidate(NODE, write);
+            order.onNodeChecksRejected(checks);
+            push.skipped().add(error);
+        }
+        sendNext(push);
+    }
+
+    /** Reports a failure to the clients of held groups, which would otherwise wait indefinitely. */
+    private void releaseHeldWaiters() {
+        for (String group : held) {
+            waiters.getOrDefault(group, List.of()).forEach(waiter -> waiter.complete(false));
+            waiters.remove(group);
+            dirty.add(group);
+        }
+        held.clear();
     }
 
     private void endPush(Push push) {
         inFlight.remove(push.group());
+        push.withdrawn().forEach(inFlight::remove);
         push.checkIds().forEach(checksInFlight::remove);
         backgroundPushes -= push.waiters().isEmpty() ? 1 : 0;
     }
@@ -379,6 +466,7 @@ final class CatalogSync implements AutoCloseable {
     private void onRead(CatalogClient.Entries entries, List<CatalogWrite> overlapping) {
         writesDuringRead = null;
         copy.reset(entries);
+        order.onRead();
         // The read may have missed these writes. It may also have seen later changes by other
         // clients, which the writes now hide, so it must be repeated.
         overlapping.forEach(copy::apply);
@@ -436,6 +524,7 @@ final class CatalogSync implements AutoCloseable {
     private void onReadFailed(ApiException error) {
         writesDuringRead = null;
         logFailure(error);
+        releaseHeldWaiters();
         if (error.kind() == ApiException.Kind.TOO_LARGE) {
             // The node has too many entries for one response, but they can still be pushed.
             hasSynced = true;
@@ -445,7 +534,9 @@ final class CatalogSync implements AutoCloseable {
         }
         scheduleFullSync(RETRY_DELAY);
         if (error.kind() == ApiException.Kind.FORBIDDEN) {
-            recordRejection(NODE, error);
+            // The node's checks would be sent with the same token.
+            order.onNodeChecksRejected(localTables.desiredState(NODE).checks());
+            recordRejection(NODE, error, false);
         }
     }
 
@@ -472,22 +563,27 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    private void recordRejection(String group, ApiException error) {
+    private void recordRejection(String group, ApiException error, boolean hasOwnToken) {
         scheduleFullSync(REJECTED_RETRY_DELAY);
         if (group.equals(NODE)) {
             nameProblem = error.kind() == ApiException.Kind.NAME_RESERVED ? error.text() : null;
         }
-        String reason =
-                error.kind() == ApiException.Kind.FORBIDDEN
-                        ? "permission denied (for details, run \"registry acl denials\")"
-                        : error.text();
+        boolean isTokenUnknown = error.text().equals(ErrorTexts.ACL_NOT_FOUND);
+        String reason;
+        if (isTokenUnknown) {
+            reason = hasOwnToken ? UNKNOWN_SERVICE_TOKEN : UNKNOWN_AGENT_TOKEN;
+        } else if (error.kind() == ApiException.Kind.FORBIDDEN) {
+            reason = "permission denied (for details, run \"registry acl denials\")";
+        } else {
+            reason = error.text();
+        }
         if (!reason.equals(rejections.put(group, reason))) {
             log.warn(
                     "catalog rejected a change, will retry: {} error=\"{}\"",
                     group.equals(NODE)
                             ? "node=\"" + localTables.node().node() + "\""
                             : "service=\"" + group + "\"",
-                    error.text());
+                    isTokenUnknown ? reason : error.text());
             rejectionListener.accept(Map.copyOf(rejections));
         }
     }

@@ -31,6 +31,11 @@ sealed interface CatalogWrite {
             return new Register("", node, true, null, List.of());
         }
 
+        /** Returns the registration of one node check. */
+        static Register ofCheck(Node node, HealthCheck check) {
+            return new Register("", node, false, null, List.of(check));
+        }
+
         @Override
         public List<String> checkIds() {
             return checks.stream().map(HealthCheck::checkId).toList();

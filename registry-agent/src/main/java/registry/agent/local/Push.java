@@ -6,24 +6,35 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
 import registry.api.Node;
 
 /**
  * The writes of one group, which are sent one after another.
  *
+ * @param severity the status of the group after the last write
+ * @param withdrawn the services that the node's push removes first; see {@link PushOrder}
  * @param remaining the writes that have not been acknowledged; the first one is in flight
  * @param checkIds the lowercase IDs of the checks in all writes
  * @param node the node that one of the writes updates, or null
+ * @param skipped the rejections after which the push has continued
  */
 record Push(
         String group,
+        Severity severity,
+        List<String> withdrawn,
         Deque<CatalogWrite> remaining,
         boolean changesService,
         List<String> checkIds,
         @Nullable Node node,
-        List<CompletableFuture<Boolean>> waiters) {
+        List<CompletableFuture<Boolean>> waiters,
+        List<ApiException> skipped) {
     static Push of(
-            String group, List<CatalogWrite> writes, List<CompletableFuture<Boolean>> waiters) {
+            String group,
+            Severity severity,
+            List<String> withdrawn,
+            List<CatalogWrite> writes,
+            List<CompletableFuture<Boolean>> waiters) {
         List<String> checkIds = new ArrayList<>();
         boolean changesService = false;
         Node node = null;
@@ -34,6 +45,17 @@ record Push(
                 node = register.node();
             }
         }
-        return new Push(group, new ArrayDeque<>(writes), changesService, checkIds, node, waiters);
+        Deque<CatalogWrite> remaining = new ArrayDeque<>(writes);
+        withdrawn.forEach(id -> remaining.addFirst(new CatalogWrite.Deregister(id, "")));
+        return new Push(
+                group,
+                severity,
+                withdrawn,
+                remaining,
+                changesService,
+                checkIds,
+                node,
+                waiters,
+                new ArrayList<>());
     }
 }

@@ -22,10 +22,13 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
+import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
@@ -330,6 +333,54 @@ class CatalogSyncTest {
         servers.rejectService("");
         state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
         awaitWakeUp().until(() -> reported.get().isEmpty());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "secret, ACL not found, register the service again",
+        "'', ACL not found, set acl.tokens.agent",
+        "secret, Permission denied, registry acl denials"
+    })
+    void rejectionAdvisesWhatToDoAboutTheToken(String token, String error, String advice)
+            throws Exception {
+        var reported = new AtomicReference<>(Map.<String, String>of());
+        servers.rejectService("web", new ApiException(ApiException.Kind.FORBIDDEN, error));
+        LocalState state = open(NO_DEFINITIONS);
+        state.onRejections(reported::set);
+
+        state.addService(
+                ALLOW_ALL, service("web", "web").with(token, List.of(), Weights.DEFAULT), false);
+
+        LocalFixture.await(() -> assertThat(reported.get().get("web")).contains(advice));
+        assertThat(reported.get().get("web")).startsWithIgnoringCase(error);
+    }
+
+    @Test
+    void registrationOnANodeInMaintenanceNeedsOneRequest() throws Exception {
+        LocalState state = open(NO_DEFINITIONS);
+        LocalFixture.await(() -> assertThat(state.nameProblem()).isEmpty());
+        state.setMaintenance(ALLOW_ALL, "", true, "");
+        long before = servers.callCount();
+
+        state.addService(ALLOW_ALL, service("web", "web"), false);
+
+        assertThat(servers.services("n1")).containsKey("web");
+        assertThat(servers.callCount()).isEqualTo(before + 1);
+    }
+
+    @Test
+    void removesCheckFromItsOldOwnerWhenTheNewOwnerIsRejected() throws Exception {
+        CheckDefinition check = Checks.ttl("t", TTL);
+        LocalState state = open(files(service("old", "old", check)));
+        LocalFixture.await(() -> assertThat(servers.checks("n1")).containsKey("t"));
+        servers.rejectService("bad");
+        Definitions moved = files(service("old", "old"), service("bad", "bad", check));
+
+        // Each reload is another attempt, which would otherwise take 30 seconds.
+        LocalFixture.await(() -> {
+            state.reload(moved);
+            assertThat(servers.checks("n1")).isEmpty();
+        });
     }
 
     @Test

@@ -36,6 +36,7 @@ public final class FakeServers implements ServerClient {
     private int fullSyncCount;
     private boolean upAfterObserved;
     private String rejectedServiceId = "";
+    private ApiException rejection = ApiException.rejected("Invalid service address");
     private boolean denyNodeUpdates;
     private boolean isNameReserved;
     private String failingPrefix;
@@ -63,7 +64,7 @@ public final class FakeServers implements ServerClient {
             throw new ApiException(ApiException.Kind.NAME_RESERVED, "reserved");
         }
         if (r.service() != null && r.service().id().equals(rejectedServiceId)) {
-            throw ApiException.rejected("Invalid service address");
+            throw rejection;
         }
         if (failingPrefix != null
                 && r.service() != null
@@ -191,6 +192,11 @@ public final class FakeServers implements ServerClient {
     /** Rejects registrations of the given service from now on. */
     synchronized void rejectService(String serviceId) {
         rejectedServiceId = serviceId;
+    }
+
+    synchronized void rejectService(String serviceId, ApiException error) {
+        rejectedServiceId = serviceId;
+        rejection = error;
     }
 
     /** Makes registrations of services with this ID prefix fail with an internal error. */

@@ -1,12 +1,17 @@
 package registry.agent.local;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.awaitWakeUp;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import org.awaitility.core.ThrowingRunnable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.AgentConfig.Definitions;
@@ -29,12 +34,61 @@ final class LocalFixture implements AutoCloseable {
 
     final NodeStore nodeStore;
     final LocalStore store;
-    final LocalState state;
+    private final FakeServers servers;
+    private final Clock clock;
+    private final AgentConfig config;
+    LocalState state;
 
     LocalFixture(Path dir, FakeServers servers, Clock clock, AgentConfig config, Definitions files)
             throws IOException {
+        this.servers = servers;
+        this.clock = clock;
+        this.config = config;
         nodeStore = NodeStore.open(dir);
         store = new LocalStore(nodeStore);
+        load(files);
+        state.startSync();
+    }
+
+    /** Restarts without reopening the database, and waits for the first sync of the node. */
+    void restart(Definitions files) throws InterruptedException {
+        state.close();
+        load(files);
+        state.startSync();
+        await(() -> assertThat(state.nameProblem()).isEmpty());
+    }
+
+    /** Starts again from a copy of another agent's database, without anti-entropy. */
+    void restartFrom(LocalFixture other, Definitions files) throws InterruptedException {
+        state.close();
+        other.store.flush();
+        var family = nodeStore.family(NodeStore.LOCAL);
+        List<byte[]> keys = new ArrayList<>();
+        nodeStore.scan(NodeStore.LOCAL, new byte[0], (key, _) -> keys.add(key));
+        nodeStore.write(
+                batch -> {
+                    for (byte[] key : keys) {
+                        batch.delete(family, key);
+                    }
+                },
+                false);
+        other.nodeStore.scan(
+                NodeStore.LOCAL,
+                new byte[0],
+                (key, value) -> nodeStore.put(NodeStore.LOCAL, key, value, false));
+        load(files);
+    }
+
+    /** Waits for anti-entropy, which needs only microseconds with fake servers. */
+    static void await(ThrowingRunnable assertion) {
+        awaitWakeUp()
+                .pollInSameThread()
+                .pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(1))
+                .untilAsserted(assertion);
+    }
+
+    private void load(Definitions files) {
         state =
                 new LocalState(
                         config,
@@ -45,7 +99,6 @@ final class LocalFixture implements AutoCloseable {
                         clock,
                         new SplittableRandom(7));
         state.load(files);
-        state.startSync();
     }
 
     static LocalFixture open(Path dir, FakeServers servers, Clock clock, Definitions files)

@@ -40,14 +40,6 @@ import registry.server.state.Tx;
  */
 final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
     private static final String NODE = "n1";
-    private static final List<ApiException.Kind> FAILURES =
-            List.of(
-                    ApiException.Kind.NO_LEADER,
-                    ApiException.Kind.OVERLOADED,
-                    ApiException.Kind.INTERNAL,
-                    ApiException.Kind.REFUSED,
-                    ApiException.Kind.FORBIDDEN,
-                    ApiException.Kind.TOO_LARGE);
 
     /** The signal that a blocking query has no result yet. */
     private static final class BlockedException extends RuntimeException {
@@ -57,15 +49,28 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
     private final VirtualClock clock;
     private final RandomGenerator random;
     private final List<Runnable> blocked = new ArrayList<>();
+    private final List<CompletableFuture<?>> requests = new ArrayList<>();
     private State state = State.empty();
 
     double failureRate;
 
+    /** The errors of requests that fail without being served. */
+    List<ApiException.Kind> failures =
+            List.of(
+                    ApiException.Kind.NO_LEADER,
+                    ApiException.Kind.OVERLOADED,
+                    ApiException.Kind.INTERNAL,
+                    ApiException.Kind.REFUSED,
+                    ApiException.Kind.FORBIDDEN,
+                    ApiException.Kind.TOO_LARGE);
+
     /** Whether a write can be applied after the agent was told that its outcome is unknown. */
     boolean appliesAbandonedWrites;
 
-    /** Receives each write of the agent just before it is applied. */
+    /** Receives each write of the agent just before it is applied, and may reject it. */
     Consumer<CatalogOp> beforeWrite = op -> {};
+
+    Runnable afterWrite = () -> {};
 
     /** Runs before each query, and thus also between the two queries of a full sync. */
     Runnable beforeQuery = () -> {};
@@ -83,8 +88,9 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
     @Override
     public <T> CompletableFuture<T> start(Callable<T> call) {
         var result = new CompletableFuture<T>();
+        requests.add(result);
         if (random.nextDouble() < failureRate) {
-            fail(result, FAILURES.get(random.nextInt(FAILURES.size())));
+            fail(result, failures.get(random.nextInt(failures.size())));
         } else if (appliesAbandonedWrites && random.nextDouble() < failureRate) {
             fail(result, ApiException.Kind.UNKNOWN);
             later(() -> serve(call, new CompletableFuture<>()));
@@ -107,6 +113,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
                 later(() -> result.complete(response));
             }
         } catch (BlockedException e) {
+            requests.remove(result);
             blocked.add(() -> serve(call, result));
         } catch (ApiException e) {
             later(() -> result.completeExceptionally(e));
@@ -174,6 +181,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
         writes++;
         beforeWrite.accept(op);
         apply(op);
+        afterWrite.run();
         return ApiResponse.json(Json.write(true));
     }
 
@@ -184,6 +192,11 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
         state = tx.after();
         blocked.forEach(this::later);
         blocked.clear();
+    }
+
+    /** Returns whether no request is in flight, apart from blocking queries. */
+    boolean isIdle() {
+        return requests.stream().allMatch(CompletableFuture::isDone);
     }
 
     Node node() {
