@@ -130,9 +130,7 @@ final class CatalogCopy {
 
     /** Marks the entries of a local change as unconfirmed. */
     void invalidate(ChangeSet change) {
-        if (change.service() != null) {
-            unconfirmedServices.add(group(change.service().definition.id()));
-        }
+        change.services().forEach(service -> unconfirmedServices.add(service.group()));
         change.checks().forEach(check -> invalidateCheck(check.group(), check.id()));
     }
 

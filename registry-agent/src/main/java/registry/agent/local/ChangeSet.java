@@ -1,34 +1,69 @@
 package registry.agent.local;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The services and checks that were affected by one change to the {@link LocalTables}.
  *
- * @param service the service that was added, replaced or removed, or null if only a check changed
+ * @param services the services that were added, replaced or removed
  * @param removed the checks that were removed or replaced
  * @param created the checks that were added, including replacements
  * @param again the checks that were registered again with an unchanged definition
  */
 record ChangeSet(
-        @Nullable LocalService service,
+        List<LocalService> services,
         List<LocalCheck> removed,
         List<LocalCheck> created,
         List<LocalCheck> again) {
-    ChangeSet(@Nullable LocalService service) {
-        this(service, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+    ChangeSet(LocalService... services) {
+        this(
+                new ArrayList<>(List.of(services)),
+                new ArrayList<>(),
+                new ArrayList<>(),
+                new ArrayList<>());
     }
 
-    /** Adds the checks of a later change. Does nothing if {@code later} is null. */
+    /** Adds a later change. Does nothing if {@code later} is null. */
     void append(@Nullable ChangeSet later) {
         if (later != null) {
-            created.removeAll(later.removed);
+            services.addAll(later.services);
             removed.addAll(later.removed);
             created.addAll(later.created);
             again.addAll(later.again);
+        }
+    }
+
+    /**
+     * Completes the change, under the lock of the tables. Generated check IDs shift when a service
+     * loses a check or its checks are reordered. A failing check could then inherit the result of a
+     * passing one, so it gets its own result back.
+     */
+    void finish() {
+        created.removeIf(check -> check.removed);
+        Map<String, LocalCheck> replaced = new TreeMap<>(LocalTables.ID_ORDER);
+        Map<String, LocalCheck> failingByDigest = new HashMap<>();
+        for (LocalCheck old : removed) {
+            replaced.putIfAbsent(old.id(), old);
+            if (Severity.of(old.view) != Severity.PASSING) {
+                failingByDigest.put(old.digest(), old);
+            }
+        }
+        for (LocalCheck check : created) {
+            LocalCheck sameId = replaced.get(check.id());
+            if (sameId == null || !check.hasResult || sameId.digest().equals(check.digest())) {
+                continue;
+            }
+            LocalCheck renumbered = failingByDigest.get(check.digest());
+            if (renumbered != null
+                    && Severity.of(renumbered.view).isWorseThan(Severity.of(check.view))) {
+                check.inheritState(renumbered);
+            }
         }
     }
 
@@ -36,12 +71,16 @@ record ChangeSet(
         return Stream.of(removed, created, again).flatMap(List::stream);
     }
 
-    /** Returns the groups of the affected service and checks. */
+    /** Returns whether the change has added or removed a definition from a file. */
+    boolean affectsFiles() {
+        return services.stream().anyMatch(service -> service.source == LocalState.Source.FILE)
+                || checks().anyMatch(check -> check.source == LocalState.Source.FILE);
+    }
+
+    /** Returns the groups of the affected services and checks. */
     List<String> groups() {
         return Stream.concat(
-                        Stream.ofNullable(service)
-                                .map(each -> LocalTables.group(each.definition.id())),
-                        checks().map(LocalCheck::group))
+                        services.stream().map(LocalService::group), checks().map(LocalCheck::group))
                 .distinct()
                 .toList();
     }

@@ -63,7 +63,7 @@ final class CriticalServiceReaper {
         Duration limit = limit(check);
         return limit != null
                         && !check.removed
-                        && check.criticalNanos(clock.nanos()) > limit.toNanos()
+                        && check.failingNanos(clock.nanos()) > limit.toNanos()
                 ? localTables.removeService(Authority.Agent.INSTANCE, check.definition.serviceId())
                 : null;
     }

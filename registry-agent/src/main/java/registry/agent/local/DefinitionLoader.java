@@ -1,11 +1,12 @@
 package registry.agent.local;
 
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -22,13 +23,16 @@ import registry.agent.config.ServiceDefinition;
 import registry.agent.local.LocalState.Source;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.api.json.Json;
 import registry.common.os.HostEnvironment;
 import registry.common.task.Clock;
 import registry.server.rpc.FieldLimits;
 
 /**
- * The loader for service and check definitions. At startup it loads the configuration files and the
- * stored API registrations. On reload it applies the changes in the files.
+ * The loader for service and check definitions. A reload applies the configuration files to the
+ * tables in one change. A start first rebuilds the tables as they were, from the stored API
+ * registrations, the {@link FileOutline} and the results. It then applies the files in the same
+ * way, so both have the same outcome.
  */
 record DefinitionLoader(
         Checks config,
@@ -38,195 +42,195 @@ record DefinitionLoader(
         Clock clock) {
     private static final Logger log = LoggerFactory.getLogger(DefinitionLoader.class);
 
+    private static final Authority AGENT = Authority.Agent.INSTANCE;
+    private static final CheckDefinition NO_CHECK = Json.of(CheckDefinition.class, _ -> {});
+
     private static final String RESULT_LOST_OUTPUT =
             "The agent's database was repaired and the last status of this check "
                     + "was lost. Waiting for the next TTL update.";
 
-    void load(Definitions files) {
+    /** Loads everything, and returns the services of files that have replaced API registrations. */
+    List<LocalService> load(Definitions files) {
         validate(files);
         LocalStore.Stored stored = store.load();
-        LocalStore.Changes changes = store.changes();
-        List<LocalCheck> created = new ArrayList<>();
-        for (ServiceDefinition service : files.services()) {
-            created.addAll(put(service, CheckIds.ofService(service), Source.FILE));
+        LocalStore.Changes rows = store.changes();
+        restoreServices(stored, files);
+        restoreChecks(stored, rows);
+        stored.results()
+                .forEach((id, result) -> {
+                    LocalCheck check = localTables.checkEntry(id);
+                    if (check == null) {
+                        rows.deleteResult(id);
+                    } else {
+                        restore(check, result);
+                    }
+                });
+
+        ChangeSet changeSet = apply(files, rows);
+        changeSet.finish();
+        LocalChecks.addCheckRows(changeSet, rows);
+        rows.putFileOutline(FileOutline.of(localTables));
+
+        Optional<String> bootId = HostEnvironment.bootId();
+        boolean hasRebooted = stored.bootId().isPresent() && !stored.bootId().equals(bootId);
+        if (!stored.bootId().equals(bootId)) {
+            rows.putBootId(bootId.orElse(""));
         }
-        Set<String> takenOver = new TreeSet<>(LocalTables.ID_ORDER);
-        for (ServiceDefinition service : stored.services()) {
-            LocalService fromFile = localTables.serviceEntry(service.id());
-            if (fromFile == null) {
-                // Add the service without checks. Its checks are stored as separate rows with their
-                // assigned IDs, and are loaded below.
-                created.addAll(put(service, List.of(), Source.API));
-            } else {
-                changes.deleteService(service.id());
-                if (LocalService.isTakeover(service, fromFile.definition)) {
-                    takenOver.add(service.id());
-                }
+        for (LocalCheck check : localTables.allChecks()) {
+            check.restored = true;
+            expireIfOverdue(check);
+            CheckResult replacement = hasRebooted ? check.insteadOfOutdatedResult() : null;
+            if (stored.resultsLost() && check.isTtl()) {
+                // The initial status from the definition could mark a failed instance as healthy.
+                replacement = new CheckResult(HealthCheck.CRITICAL, RESULT_LOST_OUTPUT);
+            }
+            if (replacement != null) {
+                long now = clock.now().toEpochMilli();
+                var result =
+                        new LocalStore.Result(replacement.status(), replacement.output(), now, 0);
+                rows.putResult(check.id(), result);
+                restore(check, result);
             }
         }
-        requireServices(files);
-        for (CheckDefinition check : files.checks()) {
-            var changeSet =
-                    localTables.putCheck(
-                            Registrant.startup(Source.FILE), CheckIds.withDefaults(check));
-            created.addAll(Objects.requireNonNull(changeSet).created());
+        if (stored.resultsLost()) {
+            rows.clearResultsLost();
         }
+        rows.submit();
+        localTables.allChecks().forEach(localChecks::start);
+        return changeSet.services();
+    }
+
+    /**
+     * Adds the services that stored checks may belong to. A takeover is left out, so that it
+     * inherits none of them.
+     */
+    private void restoreServices(LocalStore.Stored stored, Definitions files) {
+        for (ServiceDefinition service : stored.services()) {
+            localTables.putService(Registrant.startup(Source.API), service, List.of(), false);
+        }
+        for (ServiceDefinition service : servicesById(files).values()) {
+            if (localTables.serviceEntry(service.id()) == null
+                    && !stored.files().isTakeover(service)) {
+                localTables.putService(Registrant.FILE, service, List.of(), false);
+            }
+        }
+    }
+
+    /** Adds the stored checks, and a placeholder that holds the ID of each check of a file. */
+    private void restoreChecks(LocalStore.Stored stored, LocalStore.Changes rows) {
         for (CheckDefinition check : stored.checks()) {
+            var registrant = Registrant.startup(MaintenanceMode.sourceOfStored(check));
             if (check.isScript() && !config.enableScripts()) {
                 log.warn(
                         "removed script check that was registered through the API, because "
                                 + "enable_script_checks is false: check=\"{}\"",
                         check.id());
-                changes.deleteCheck(check.id());
-                continue;
-            }
-            LocalCheck existing = localTables.checkEntry(check.id());
-            boolean fromFile = existing != null && existing.belongsTo(check.serviceId());
-            var registrant = Registrant.startup(MaintenanceMode.sourceOfStored(check));
-            ChangeSet changeSet =
-                    fromFile || takenOver.contains(check.serviceId())
-                            ? null
-                            : localTables.putCheck(registrant, check);
-            if (changeSet == null || existing != null) {
-                changes.deleteCheck(check.id());
-            }
-            for (LocalCheck createdCheck :
-                    changeSet == null ? List.<LocalCheck>of() : changeSet.created()) {
-                created.add(createdCheck);
-                if (existing != null) {
-                    changes.putCheck(createdCheck.definition);
-                }
+                rows.deleteCheck(check.id());
+            } else if (localTables.putCheck(registrant, check) == null) {
+                rows.deleteCheck(check.id());
             }
         }
-        Optional<String> bootId = HostEnvironment.bootId();
-        boolean hasRebooted = stored.bootId().isPresent() && !stored.bootId().equals(bootId);
-        if (!stored.bootId().equals(bootId)) {
-            changes.putBootId(bootId.orElse(""));
-        }
-        Set<String> orphanedResults = new HashSet<>(stored.results().keySet());
-        for (LocalCheck check : created) {
-            orphanedResults.remove(LocalTables.group(check.id()));
-            LocalStore.Result result = stored.results().get(LocalTables.group(check.id()));
-            if (stored.resultsLost() && check.isTtl()) {
-                // The stored results were lost, so start the check as critical. The initial status
-                // from its definition could mark a failed instance as healthy.
-                result =
-                        new LocalStore.Result(
-                                HealthCheck.CRITICAL,
-                                RESULT_LOST_OUTPUT,
-                                clock.now().toEpochMilli(),
-                                0);
-                changes.putResult(check.id(), result);
-            }
-            restore(check, result);
-            CheckResult fresh = hasRebooted ? check.insteadOfOutdatedResult() : null;
-            if (fresh != null) {
-                result =
-                        new LocalStore.Result(
-                                fresh.status(), fresh.output(), clock.now().toEpochMilli(), 0);
-                changes.putResult(check.id(), result);
-                restore(check, result);
+        for (FileOutline.Check outline : stored.files().checks()) {
+            CheckDefinition check = NO_CHECK.withIdentity(outline.id(), "", outline.serviceId());
+            ChangeSet added =
+                    localTables.ownCheck(check) == null
+                            ? localTables.putCheck(Registrant.FILE, check)
+                            : null;
+            if (added != null) {
+                added.created().getFirst().makePlaceholder(outline.digest());
             }
         }
-        if (stored.resultsLost()) {
-            changes.clearResultsLost();
-        }
-        orphanedResults.forEach(changes::deleteResult);
-        changes.submit();
-        created.forEach(localChecks::start);
     }
 
-    private List<LocalCheck> put(
-            ServiceDefinition service, List<CheckDefinition> checks, Source source) {
-        return localTables.putService(Registrant.startup(source), service, checks, false).created();
+    private static void restore(LocalCheck check, LocalStore.Result result) {
+        check.hasResult = true;
+        check.resultMillis = result.timeMillis();
+        check.storedDeadlineMillis = result.deadlineMillis();
+        check.view = ServiceMapper.withResult(check.view, result.status(), null, result.output());
     }
 
     /**
-     * Restores the last stored result of a check. A TTL check becomes critical if its stored
-     * deadline has passed by at least {@link LocalCheck#deadlineSlack}.
+     * Makes a TTL check critical if its stored deadline has passed by at least {@link
+     * LocalCheck#deadlineSlack}.
      */
-    private void restore(LocalCheck check, LocalStore.@Nullable Result storedResult) {
-        check.restored = true;
-        if (storedResult == null) {
-            return;
-        }
-        check.hasResult = true;
-        check.resultMillis = storedResult.timeMillis();
-        check.storedDeadlineMillis = storedResult.deadlineMillis();
-        var last = new CheckResult(storedResult.status(), storedResult.output());
-        Instant since = null;
+    private void expireIfOverdue(LocalCheck check) {
         Duration ttl = check.definition.ttl();
         if (check.isTtl()
                 && ttl != null
-                && !last.status().equals(HealthCheck.CRITICAL)
+                && check.hasResult
+                && !check.view.status().equals(HealthCheck.CRITICAL)
                 && clock.now().toEpochMilli()
-                        >= storedResult.deadlineMillis() + LocalCheck.deadlineSlack(ttl)) {
-            last = TtlCheck.expiredResult(last.output());
-            since = LocalCheck.now(clock);
-        }
-        check.view = ServiceMapper.withResult(check.view, last.status(), since, last.output());
-        if (last.status().equals(HealthCheck.CRITICAL)) {
-            check.isCritical = true;
-            check.criticalSinceNanos = clock.nanos();
+                        >= check.storedDeadlineMillis + LocalCheck.deadlineSlack(ttl)) {
+            CheckResult expired = TtlCheck.expiredResult(check.view.output());
+            check.view =
+                    ServiceMapper.withResult(
+                            check.view, expired.status(), LocalCheck.now(clock), expired.output());
         }
     }
 
     void reload(Definitions files) {
         validate(files);
-        requireServices(files);
-        Set<String> services = new TreeSet<>(LocalTables.ID_ORDER);
-        files.services().forEach(service -> services.add(service.id()));
-        for (LocalService entry : localTables.allServices()) {
-            String id = entry.definition.id();
-            if (entry.source == Source.FILE && !services.contains(id)) {
-                localChecks.change(() -> removeUnlessReplaced(entry), all -> all.deleteService(id));
-            }
-        }
-        for (ServiceDefinition service : files.services()) {
-            LocalService entry = localTables.serviceEntry(service.id());
-            if (entry == null || entry.source != Source.FILE || !entry.definition.equals(service)) {
-                List<CheckDefinition> checks = CheckIds.ofService(service);
-                localChecks.change(
-                        () -> localTables.putService(Registrant.RELOAD, service, checks, false),
-                        all -> all.deleteService(service.id()));
-            }
-        }
-        reloadChecks(files.checks().stream().map(CheckIds::withDefaults).toList());
-    }
-
-    private @Nullable ChangeSet removeUnlessReplaced(LocalService service) {
-        String id = service.definition.id();
-        return localTables.serviceEntry(id) == service
-                ? localTables.removeService(Authority.Agent.INSTANCE, id)
-                : null;
+        LocalStore.Changes rows = store.changes();
+        localChecks.change(() -> apply(files, rows), rows);
     }
 
     /**
-     * Replaces the standalone checks of the configuration files in a single change. Anti-entropy
-     * therefore never sees a check as missing while the check moves between two services that both
-     * remain registered.
+     * Makes the tables agree with the files, and adds the database writes for the services.
+     * Obsolete checks are removed before any is added, so that a check can move to another owner
+     * with its ID.
      */
-    private void reloadChecks(List<CheckDefinition> checks) {
-        localChecks.change(() -> replaceFileChecks(checks), all -> {});
-    }
-
-    private ChangeSet replaceFileChecks(List<CheckDefinition> checks) {
-        var changeSet = new ChangeSet(null);
-        Set<String> desiredIds = new TreeSet<>(LocalTables.ID_ORDER);
-        checks.forEach(check -> desiredIds.add(CheckIds.qualifiedId(check)));
-        for (LocalCheck entry : localTables.allChecks()) {
-            CheckDefinition check = entry.definition;
-            if (entry.source == Source.FILE
-                    && !entry.embedded
-                    && !desiredIds.contains(check.id())
-                    && !desiredIds.contains(CheckIds.qualifiedId(check))) {
-                changeSet.append(localTables.removeCheck(Authority.Agent.INSTANCE, check.id()));
+    private ChangeSet apply(Definitions files, LocalStore.Changes rows) {
+        requireServices(files);
+        var changeSet = new ChangeSet();
+        Map<String, ServiceDefinition> services = servicesById(files);
+        for (LocalService entry : localTables.allServices()) {
+            if (entry.source == Source.FILE && !services.containsKey(entry.group())) {
+                changeSet.append(localTables.removeService(AGENT, entry.group()));
             }
         }
-        for (CheckDefinition check : checks) {
-            changeSet.append(localTables.putCheck(Registrant.RELOAD, check));
+        for (ServiceDefinition service : services.values()) {
+            LocalService entry = localTables.serviceEntry(service.id());
+            if (entry == null || entry.source != Source.FILE || !entry.definition.equals(service)) {
+                changeSet.append(
+                        localTables.putService(Registrant.FILE, service, List.of(), false));
+                rows.deleteService(service.id());
+            }
         }
+        Collection<CheckDefinition> checks = distinctChecks(files);
+        Set<@Nullable LocalCheck> kept = new HashSet<>();
+        checks.forEach(check -> kept.add(localTables.ownCheck(check)));
+        for (LocalCheck entry : localTables.allChecks()) {
+            if (entry.source == Source.FILE && !kept.contains(entry)) {
+                changeSet.append(localTables.removeCheck(AGENT, entry.id()));
+            }
+        }
+        checks.forEach(check -> changeSet.append(localTables.putCheck(Registrant.FILE, check)));
         return changeSet;
+    }
+
+    /** Returns the services by lowercase ID, without their checks. */
+    private static Map<String, ServiceDefinition> servicesById(Definitions files) {
+        Map<String, ServiceDefinition> services = new LinkedHashMap<>();
+        for (ServiceDefinition service : files.services()) {
+            services.put(
+                    LocalTables.group(service.id()),
+                    service.with(service.token(), List.of(), service.weights()));
+        }
+        return services;
+    }
+
+    /** Returns the embedded and standalone checks. The last definition of a check counts. */
+    private static Collection<CheckDefinition> distinctChecks(Definitions files) {
+        List<CheckDefinition> all = new ArrayList<>();
+        files.services().forEach(service -> all.addAll(CheckIds.ofService(service)));
+        files.checks().forEach(check -> all.add(CheckIds.withDefaults(check)));
+        Map<List<String>, CheckDefinition> checks = new LinkedHashMap<>();
+        for (CheckDefinition check : all) {
+            checks.put(
+                    List.of(LocalTables.group(check.serviceId()), LocalTables.group(check.id())),
+                    check);
+        }
+        return checks.values();
     }
 
     private void validate(Definitions files) {

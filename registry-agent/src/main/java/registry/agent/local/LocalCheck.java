@@ -10,7 +10,9 @@ import registry.agent.check.CheckResult;
 import registry.agent.check.CheckScheduler;
 import registry.agent.check.TtlCheck;
 import registry.api.HealthCheck;
+import registry.api.json.Json;
 import registry.common.task.Clock;
+import registry.common.util.Sha256;
 
 /**
  * A local check and its runtime state. Mutable fields are guarded by the {@link LocalTables} lock.
@@ -18,9 +20,6 @@ import registry.common.task.Clock;
 final class LocalCheck {
     final CheckDefinition definition;
     final LocalState.Source source;
-
-    /** Whether the check is part of its service's definition, as opposed to a standalone check. */
-    final boolean embedded;
 
     HealthCheck view;
 
@@ -57,35 +56,70 @@ final class LocalCheck {
     boolean restored;
 
     long resultMillis;
-    boolean isCritical;
-    long criticalSinceNanos;
+
+    /**
+     * Whether the period of {@code deregister_critical_service_after} is running. A critical result
+     * without it is <em>provisional</em>: it is outdated, or from before the last restart or
+     * registration.
+     */
+    boolean isFailing;
+
+    long failingSinceNanos;
+
+    /** Whether this check only stands for an entry of the {@link FileOutline} during startup. */
+    boolean isPlaceholder;
+
+    private @Nullable String digest;
 
     /** The TTL deadline that was last written to the database, in epoch milliseconds. */
     long storedDeadlineMillis;
 
-    LocalCheck(
-            CheckDefinition definition,
-            LocalState.Source source,
-            boolean embedded,
-            HealthCheck view) {
+    /** The origin of a result. */
+    enum Origin {
+        /** A run of the check, or the expiry of its TTL. */
+        RUN,
+        TTL_UPDATE,
+        /** A conclusion of the agent, which says nothing new about the service. */
+        PROVISIONAL
+    }
+
+    LocalCheck(CheckDefinition definition, LocalState.Source source, HealthCheck view) {
         this.definition = definition;
         this.source = source;
-        this.embedded = embedded;
         this.view =
                 source == LocalState.Source.MAINTENANCE
                         ? view.with(c -> c.type = "maintenance")
                         : view;
     }
 
-    /** Copies the state of the check that this one replaces. */
+    /** Turns this check into a placeholder for the definition with the given digest. */
+    void makePlaceholder(String definitionDigest) {
+        isPlaceholder = true;
+        digest = definitionDigest;
+    }
+
+    /** Returns a digest of the definition without its ID, which is stable across restarts. */
+    String digest() {
+        if (digest == null) {
+            var anonymous = definition.withIdentity("", definition.name(), group());
+            digest = Sha256.hex(Json.write(anonymous), 8);
+        }
+        return digest;
+    }
+
+    /** Copies the result of the check that this one replaces. */
     void inheritState(LocalCheck old) {
         HealthCheck last = old.view;
-        view = ServiceMapper.withResult(view, last.status(), last.since(), last.output());
+        String status = old.isPlaceholder && !old.hasResult ? initialStatus() : last.status();
+        view = ServiceMapper.withResult(view, status, last.since(), last.output());
         hasResult = old.hasResult;
         restored = old.restored;
         resultMillis = old.resultMillis;
-        isCritical = old.isCritical;
-        criticalSinceNanos = old.criticalSinceNanos;
+        storedDeadlineMillis = old.storedDeadlineMillis;
+    }
+
+    private String initialStatus() {
+        return definition.status().isEmpty() ? HealthCheck.CRITICAL : definition.status();
     }
 
     /**
@@ -110,9 +144,9 @@ final class LocalCheck {
         return job;
     }
 
-    /** Returns how long the check has been critical, or 0 if it is not critical. */
-    long criticalNanos(long now) {
-        return isCritical ? now - criticalSinceNanos : 0;
+    /** Returns how long the check has been {@linkplain #isFailing failing}, or 0. */
+    long failingNanos(long now) {
+        return isFailing ? now - failingSinceNanos : 0;
     }
 
     /**
@@ -120,6 +154,7 @@ final class LocalCheck {
      *
      * @param before the previous status
      * @param first whether this is the check's first result
+     * @param newPeriod whether {@link #isFailing} has changed
      * @param rowIsOld whether the TTL deadline in the database is so outdated that the result must
      *     be written even if its status and output are unchanged
      */
@@ -130,7 +165,12 @@ final class LocalCheck {
             boolean first,
             boolean newStatus,
             boolean newOutput,
+            boolean newPeriod,
             boolean rowIsOld) {
+        boolean affectsAliases() {
+            return newStatus || newOutput || newPeriod;
+        }
+
         boolean needsWrite() {
             return first || newStatus || newOutput || rowIsOld;
         }
@@ -172,7 +212,7 @@ final class LocalCheck {
      * the result may stay: it is critical, or the check is configured to start as passing.
      */
     @Nullable CheckResult insteadOfOutdatedResult() {
-        String initial = definition.status().isEmpty() ? HealthCheck.CRITICAL : definition.status();
+        String initial = initialStatus();
         boolean isOutdated =
                 hasResult
                         && !definition.type().isEmpty()
@@ -186,15 +226,14 @@ final class LocalCheck {
      * result that reports an expired TTL is also ignored if a client has updated the check since
      * the TTL expired.
      *
-     * @param isTtlUpdate true if the result resets the TTL; false if it reports an expired TTL or
-     *     belongs to a check without a TTL
+     * @param origin the origin of the result. Any other than {@link Origin#RUN} resets the TTL.
      * @return the changes, or null if the result was ignored
      */
-    @Nullable Update updateStatus(String status, String output, boolean isTtlUpdate, Clock clock) {
-        if (removed || (ttl != null && !isTtlUpdate && !ttl.isExpired())) {
+    @Nullable Update updateStatus(String status, String output, Origin origin, Clock clock) {
+        if (removed || (ttl != null && origin == Origin.RUN && !ttl.isExpired())) {
             return null;
         }
-        if (ttl != null && isTtlUpdate) {
+        if (ttl != null && origin != Origin.RUN) {
             ttl.reset();
         }
         HealthCheck before = view;
@@ -202,11 +241,11 @@ final class LocalCheck {
         hasResult = true;
         restored = false;
         resultMillis = clock.now().toEpochMilli();
-        boolean critical = status.equals(HealthCheck.CRITICAL);
-        if (critical && !isCritical) {
-            criticalSinceNanos = clock.nanos();
+        boolean wasFailing = isFailing;
+        isFailing = status.equals(HealthCheck.CRITICAL) && origin != Origin.PROVISIONAL;
+        if (isFailing && !wasFailing) {
+            failingSinceNanos = clock.nanos();
         }
-        isCritical = critical;
         boolean newStatus = !before.status().equals(status);
         boolean newOutput = !before.output().equals(output);
         if (newStatus || newOutput) {
@@ -222,6 +261,7 @@ final class LocalCheck {
                 first,
                 newStatus,
                 newOutput,
+                isFailing != wasFailing,
                 isStoredDeadlineStale());
     }
 
@@ -247,19 +287,24 @@ final class LocalCheck {
         Duration ttlDuration = definition.ttl();
         storedDeadlineMillis =
                 ttl == null || ttlDuration == null ? 0 : resultMillis + ttlDuration.toMillis();
+        return lastResult();
+    }
+
+    /** Returns the database row for the current result, with the deadline that was last stored. */
+    LocalStore.Result lastResult() {
         return new LocalStore.Result(
                 view.status(), view.output(), resultMillis, storedDeadlineMillis);
     }
 
     /**
-     * Returns whether the TTL deadline in the database is earlier than the current deadline by more
+     * Returns whether the TTL deadline in the database differs from the current deadline by more
      * than {@link #deadlineSlack}.
      */
     private boolean isStoredDeadlineStale() {
         Duration ttlDuration = definition.ttl();
         return ttl != null
                 && ttlDuration != null
-                && resultMillis + ttlDuration.toMillis() - storedDeadlineMillis
+                && Math.abs(resultMillis + ttlDuration.toMillis() - storedDeadlineMillis)
                         > deadlineSlack(ttlDuration);
     }
 

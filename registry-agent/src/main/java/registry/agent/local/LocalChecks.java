@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -20,6 +19,7 @@ import registry.agent.check.CheckResult;
 import registry.agent.check.CheckScheduler;
 import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
+import registry.agent.local.LocalCheck.Origin;
 import registry.agent.token.AgentTokenClient;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
@@ -113,53 +113,70 @@ final class LocalChecks implements AutoCloseable {
      *
      * @param change modifies the tables. It is called under the {@link LocalTables} lock, and
      *     returns null if there is nothing to change.
-     * @param serviceRows adds the database write for the changed service; does nothing if only a
-     *     check changes
+     * @param rows the database writes other than those for checks, to which {@code change} may add
      * @return null if nothing was changed
      */
-    @Nullable Applied change(
-            Supplier<@Nullable ChangeSet> change, Consumer<LocalStore.Changes> serviceRows) {
-        LocalStore.Changes changes = store.changes();
-        serviceRows.accept(changes);
+    @Nullable Applied change(Supplier<@Nullable ChangeSet> change, LocalStore.Changes rows) {
         ChangeSet changeSet;
         Applied applied;
+        List<Runnable> aliasUpdates;
         synchronized (localTables) {
             changeSet = change.get();
             if (changeSet == null) {
                 return null;
             }
+            changeSet.finish();
+            restartDeregistrationPeriods(changeSet);
             catalogSync.invalidate(changeSet);
             changeSet.removed().forEach(memory::countOutput);
-            addCheckRows(changeSet, changes);
-            applied = new Applied(changeSet.groups(), changes.submit());
+            addCheckRows(changeSet, rows);
+            if (changeSet.affectsFiles()) {
+                rows.putFileOutline(FileOutline.of(localTables));
+            }
+            applied = new Applied(changeSet.groups(), rows.submit());
+            // Anti-entropy must not see the change without its effect on aliases.
+            aliasUpdates = recordAliases();
         }
         changeSet.removed().forEach(this::stop);
         changeSet.created().forEach(this::start);
         changeSet.again().forEach(this::restart);
         localTables.notifyWatchers();
-        updateAliases();
+        aliasUpdates.forEach(Runnable::run);
         return applied;
+    }
+
+    /**
+     * Gives a service that was registered through the API a whole period for each of its checks.
+     * The checks in the registration wait for their next failure. For the others, the period starts
+     * now, because an expired TTL does not fail again.
+     */
+    private void restartDeregistrationPeriods(ChangeSet changeSet) {
+        for (LocalService service : changeSet.services()) {
+            for (String id : service.checkIds) {
+                LocalCheck check = localTables.checkEntry(id);
+                if (check != null && service.source == LocalState.Source.API) {
+                    check.failingSinceNanos = clock.nanos();
+                }
+            }
+        }
     }
 
     private static String outputForLog(String output) {
         return output.strip().replaceAll(URL_PATTERN, "$1$2").replaceAll("[\\s\\p{Cntrl}]+", " ");
     }
 
-    private static void addCheckRows(ChangeSet changeSet, LocalStore.Changes changes) {
+    /** Adds the database writes for the checks of a finished change. */
+    static void addCheckRows(ChangeSet changeSet, LocalStore.Changes changes) {
         for (LocalCheck check : changeSet.removed()) {
-            if (changeSet.created().stream()
-                    .noneMatch(other ->
-                            LocalTables.isSameId(other.id(), check.id())
-                                    && other.belongsTo(check.definition.serviceId()))) {
-                changes.deleteCheck(check.id());
-                changes.deleteResult(check.id());
-            }
+            changes.deleteCheck(check.id());
+            changes.deleteResult(check.id());
         }
         for (LocalCheck check : changeSet.created()) {
             if (check.source != LocalState.Source.FILE) {
                 changes.putCheck(check.definition);
-            } else {
-                changes.deleteCheck(check.id());
+            }
+            if (check.hasResult) {
+                changes.putResult(check.id(), check.lastResult());
             }
         }
     }
@@ -230,10 +247,14 @@ final class LocalChecks implements AutoCloseable {
                 "ttl-expiry",
                 () -> {
                     HealthCheck view = localTables.withLock(() -> check.view);
-                    if (!view.status().equals(HealthCheck.CRITICAL)
-                            || !view.output().startsWith(TtlCheck.EXPIRED_OUTPUT)) {
-                        updateStatus(check, TtlCheck.expiredResult(view.output()));
-                    }
+                    boolean hasExpiredBefore =
+                            view.status().equals(HealthCheck.CRITICAL)
+                                    && view.output().startsWith(TtlCheck.EXPIRED_OUTPUT);
+                    updateStatus(
+                            check,
+                            hasExpiredBefore
+                                    ? new CheckResult(HealthCheck.CRITICAL, view.output())
+                                    : TtlCheck.expiredResult(view.output()));
                 });
     }
 
@@ -246,7 +267,9 @@ final class LocalChecks implements AutoCloseable {
         synchronized (localTables) {
             for (LocalCheck check : localTables.writableChecks(authority, checkId)) {
                 if (check.isTtl()) {
-                    updates.put(check, record(check, truncateOutput(check, reported), true));
+                    updates.put(
+                            check,
+                            record(check, truncateOutput(check, reported), Origin.TTL_UPDATE));
                 }
             }
         }
@@ -255,11 +278,12 @@ final class LocalChecks implements AutoCloseable {
         }
         List<String> changed = new ArrayList<>();
         updates.forEach((check, update) -> {
-            if (publish(check, update)) {
+            publish(check, update);
+            if (update != null && (update.newStatus() || update.newOutput())) {
                 changed.add(check.group());
             }
         });
-        if (!changed.isEmpty()) {
+        if (updates.values().stream().anyMatch(each -> each != null && each.affectsAliases())) {
             updateAliases();
         }
         return changed;
@@ -283,14 +307,20 @@ final class LocalChecks implements AutoCloseable {
         }
         for (LocalCheck check : localTables.allChecks()) {
             if (!current.contains(check.id())) {
-                update(check, () -> check.restored ? check.insteadOfOutdatedResult() : null, true);
+                update(
+                            check,
+                            () -> check.restored ? check.insteadOfOutdatedResult() : null,
+                            Origin.PROVISIONAL);
             }
         }
         for (HealthCheck catalogCheck : inCatalog) {
             LocalCheck check = localTables.checkEntry(catalogCheck.checkId());
             if (check != null) {
                 var failure = new CheckResult(catalogCheck.status(), catalogCheck.output());
-                update(check, () -> check.missedFailure(catalogCheck) ? failure : null, true);
+                update(
+                        check,
+                        () -> check.missedFailure(catalogCheck) ? failure : null,
+                        Origin.PROVISIONAL);
             }
         }
         updateAliases();
@@ -310,7 +340,7 @@ final class LocalChecks implements AutoCloseable {
                                     check.predatesFailure(entry)
                                             ? check.insteadOfOutdatedResult()
                                             : null,
-                            true)) {
+                            Origin.PROVISIONAL)) {
                 restart(check);
                 updateAliases();
             }
@@ -318,7 +348,7 @@ final class LocalChecks implements AutoCloseable {
     }
 
     private void updateStatus(LocalCheck check, CheckResult newResult) {
-        if (update(check, () -> newResult, false)) {
+        if (update(check, () -> newResult, Origin.RUN)) {
             updateAliases();
         }
     }
@@ -328,16 +358,17 @@ final class LocalChecks implements AutoCloseable {
      *
      * @param newResult supplies the result, or null if there is none. It is called under the {@link
      *     LocalTables} lock.
-     * @return whether the status or the output changed
+     * @return whether the result has changed anything that aliases depend on
      */
     private boolean update(
-            LocalCheck check, Supplier<@Nullable CheckResult> newResult, boolean isTtlUpdate) {
+            LocalCheck check, Supplier<@Nullable CheckResult> newResult, Origin origin) {
         LocalCheck.Update update;
         synchronized (localTables) {
             CheckResult result = newResult.get();
-            update = result == null ? null : record(check, result, isTtlUpdate);
+            update = result == null ? null : record(check, result, origin);
         }
-        return publish(check, update);
+        publish(check, update);
+        return update != null && update.affectsAliases();
     }
 
     /**
@@ -345,7 +376,7 @@ final class LocalChecks implements AutoCloseable {
      * LocalTables} lock. Returns null if the result was ignored.
      */
     private LocalCheck.@Nullable Update record(
-            LocalCheck check, CheckResult result, boolean isTtlUpdate) {
+            LocalCheck check, CheckResult result, Origin origin) {
         if (closed) {
             return null;
         }
@@ -358,7 +389,7 @@ final class LocalChecks implements AutoCloseable {
         if (!memory.checkOutputFits(check, result.status(), output)) {
             output = truncate(output, LocalMemory.SHORT_OUTPUT_CHARS);
         }
-        LocalCheck.Update update = check.updateStatus(result.status(), output, isTtlUpdate, clock);
+        LocalCheck.Update update = check.updateStatus(result.status(), output, origin, clock);
         memory.countOutput(check);
         if (update != null && update.needsWrite()) {
             LocalStore.Changes changes = store.changes();
@@ -372,12 +403,10 @@ final class LocalChecks implements AutoCloseable {
      * Logs a recorded result and schedules a sync to the catalog. A status change and the check's
      * first result are synced immediately. If a later result changes only the output, the sync is
      * deferred by about {@code check_update_interval}.
-     *
-     * @return whether the status or the output changed
      */
-    private boolean publish(LocalCheck check, LocalCheck.@Nullable Update update) {
+    private void publish(LocalCheck check, LocalCheck.@Nullable Update update) {
         if (update == null) {
-            return false;
+            return;
         }
         if (update.first() || update.newStatus()) {
             String previous = update.first() ? "none" : update.before();
@@ -400,7 +429,6 @@ final class LocalChecks implements AutoCloseable {
         } else if (update.newOutput()) {
             scheduleOutputSync(check, update.first());
         }
-        return update.newStatus() || update.newOutput();
     }
 
     /**
@@ -440,13 +468,26 @@ final class LocalChecks implements AutoCloseable {
      * #MAX_ALIAS_STEPS} times.
      */
     void updateAliases() {
+        localTables.withLock(this::recordAliases).forEach(Runnable::run);
+    }
+
+    /** Records the results of the aliases, and returns the actions that publish them. */
+    private List<Runnable> recordAliases() {
+        List<Runnable> publications = new ArrayList<>();
         boolean changes = true;
         for (int step = 0; changes && step < MAX_ALIAS_STEPS; step++) {
             changes = false;
             for (LocalCheck alias : localTables.aliases()) {
-                changes |= update(alias, () -> evaluateAlias(alias), false);
+                Origin origin =
+                        localTables.mirrorsProvisionalResults(alias)
+                                ? Origin.PROVISIONAL
+                                : Origin.RUN;
+                LocalCheck.Update update = record(alias, evaluateAlias(alias), origin);
+                changes |= update != null && update.affectsAliases();
+                publications.add(() -> publish(alias, update));
             }
         }
+        return publications;
     }
 
     private CheckResult evaluateAlias(LocalCheck alias) {

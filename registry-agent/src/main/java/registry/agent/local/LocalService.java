@@ -40,6 +40,23 @@ final class LocalService {
         return !old.name().equals(replacement.name()) && !old.token().equals(replacement.token());
     }
 
+    /**
+     * Returns whether tags from the catalog remain valid when a file replaces this service: both
+     * definitions come from files, allow the override, and have the same name and tags.
+     */
+    boolean keepsOverriddenTags(LocalService replacement) {
+        return source == LocalState.Source.FILE
+                && replacement.source == source
+                && definition.enableTagOverride()
+                && replacement.definition.enableTagOverride()
+                && definition.name().equals(replacement.definition.name())
+                && definition.tags().equals(replacement.definition.tags());
+    }
+
+    String group() {
+        return LocalTables.group(definition.id());
+    }
+
     /** Returns the service with its content hash, which is stable across restarts. */
     AgentService hashed() {
         if (hashed == null) {

@@ -71,6 +71,7 @@ public final class LocalState implements AutoCloseable {
     /** The latch that blocks callers until all stored services and checks are loaded. */
     private final CountDownLatch loaded = new CountDownLatch(1);
 
+    private volatile List<LocalService> replacedAtStartup = List.of();
     private volatile boolean closed;
 
     /**
@@ -153,7 +154,15 @@ public final class LocalState implements AutoCloseable {
      */
     public void startSync() {
         reaper.start();
-        catalogSync.start(localChecks::restoreFailures, localChecks::discardOutdatedResults);
+        catalogSync.start(
+                inCatalog -> {
+                    // These services must not adopt the tags of the registrations that they
+                    // replace.
+                    replacedAtStartup.forEach(
+                            service -> catalogSync.invalidate(new ChangeSet(service)));
+                    localChecks.restoreFailures(inCatalog);
+                },
+                localChecks::discardOutdatedResults);
     }
 
     /**
@@ -164,14 +173,14 @@ public final class LocalState implements AutoCloseable {
      *     agent
      */
     public void load(Definitions files) {
-        loader.load(files);
+        replacedAtStartup = loader.load(files);
         loaded.countDown();
         localChecks.updateAliases();
     }
 
     /**
-     * Applies reloaded configuration files. A service or check whose definition is unchanged keeps
-     * its state.
+     * Applies reloaded configuration files as one change, with the same outcome as a restart. A
+     * service or check whose definition is unchanged keeps its state.
      *
      * @throws ApiException REFUSED if a definition is invalid or not allowed on this agent, in
      *     which case nothing is changed
@@ -248,7 +257,7 @@ public final class LocalState implements AutoCloseable {
                         enforceCheckLimit(definition.id(), checks);
                     }
                 };
-        var registrant = new Registrant(new Authority.Caller(caller), Source.API, false, admission);
+        var registrant = new Registrant(new Authority.Caller(caller), Source.API, admission);
         change(
                 () -> localTables.putService(registrant, definition, checks, replaceExistingChecks),
                 changes -> changes.putService(definition));
@@ -282,7 +291,7 @@ public final class LocalState implements AutoCloseable {
                     memory.admit(null, List.of(check));
                     enforceCheckLimit(check.serviceId(), List.of(check));
                 };
-        var registrant = new Registrant(new Authority.Caller(caller), Source.API, false, admission);
+        var registrant = new Registrant(new Authority.Caller(caller), Source.API, admission);
         if (!change(() -> localTables.putCheck(registrant, check), changes -> {})) {
             throw ApiException.notFound("ServiceID \"" + check.serviceId() + "\" does not exist");
         }
@@ -360,12 +369,15 @@ public final class LocalState implements AutoCloseable {
      * Applies a change with {@link LocalChecks#change}. Blocks until the change is durable and a
      * push to the catalog has been attempted.
      *
+     * @param serviceRows adds the database write for the changed service, if there is one
      * @return false if there was nothing to change
      */
     private boolean change(
             Supplier<@Nullable ChangeSet> change, Consumer<LocalStore.Changes> serviceRows) {
         awaitLoaded();
-        LocalChecks.Applied applied = localChecks.change(change, serviceRows);
+        LocalStore.Changes rows = store.changes();
+        serviceRows.accept(rows);
+        LocalChecks.Applied applied = localChecks.change(change, rows);
         if (applied == null) {
             return false;
         }

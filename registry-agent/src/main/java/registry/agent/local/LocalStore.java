@@ -41,6 +41,7 @@ import registry.server.storage.RowBackups;
  *   <li>{@code s/ID}: a service definition
  *   <li>{@code c/ID}: a check definition
  *   <li>{@code r/ID}: the last result of a check
+ *   <li>{@code f}: the {@link FileOutline}, which names the owners of the checks without a row
  *   <li>{@code w/ID}: a digest of a watch's last handled result, or its handled event IDs
  *   <li>{@code b}: the ID of the boot in which the check results were stored
  *   <li>{@code l}: a marker that the check results were lost
@@ -53,6 +54,7 @@ public final class LocalStore implements WatchStore {
     private static final byte[] NODE_ID = {'n'};
     private static final String RESULTS_LOST = "l";
     private static final String BOOT_ID = "b";
+    private static final String FILE_OUTLINE = "f";
 
     /**
      * How long a write may be pending before the disk is considered stalled. TTL updates do not
@@ -110,6 +112,7 @@ public final class LocalStore implements WatchStore {
     record Stored(
             List<ServiceDefinition> services,
             List<CheckDefinition> checks,
+            FileOutline files,
             Map<String, Result> results,
             boolean resultsLost,
             Optional<String> bootId) {}
@@ -189,7 +192,13 @@ public final class LocalStore implements WatchStore {
                 });
         store.backups().replaceAll(NodeStore.LOCAL, backedUp);
         boolean resultsLost = store.get(NodeStore.LOCAL, utf8(RESULTS_LOST)) != null;
-        return new Stored(services, checks, results, resultsLost, readId(utf8(BOOT_ID)));
+        List<FileOutline> outline = new ArrayList<>(List.of(FileOutline.EMPTY));
+        byte[] outlineRow = store.get(NodeStore.LOCAL, utf8(FILE_OUTLINE));
+        if (outlineRow != null) {
+            readInto(outline, outlineRow, FileOutline.class, "configuration files");
+        }
+        return new Stored(
+                services, checks, outline.getLast(), results, resultsLost, readId(utf8(BOOT_ID)));
     }
 
     private Optional<String> readId(byte[] key) {
@@ -287,6 +296,10 @@ public final class LocalStore implements WatchStore {
 
         void deleteCheck(String id) {
             rows.put(key('c', id), null);
+        }
+
+        void putFileOutline(FileOutline outline) {
+            rows.put(FILE_OUTLINE, Json.write(outline));
         }
 
         void putResult(String checkId, Result result) {

@@ -210,6 +210,20 @@ final class LocalTables {
                                         : Permission.read(Resource.SERVICE, check.serviceName())));
     }
 
+    /** Returns whether a local alias is critical only because of provisional results. */
+    // The lambda runs inside this synchronized method, so it holds the lock.
+    @SuppressWarnings("GuardedBy")
+    synchronized boolean mirrorsProvisionalResults(LocalCheck alias) {
+        List<LocalCheck> critical =
+                checksOf(alias.definition.aliasService()).stream()
+                        .filter(check -> !check.checkId().equals(alias.id()))
+                        .filter(check -> Severity.of(check) == Severity.CRITICAL)
+                        .map(check -> entry(check.checkId()))
+                        .toList();
+        return !critical.isEmpty()
+                && critical.stream().allMatch(check -> check.hasResult && !check.isFailing);
+    }
+
     /**
      * Returns the ACL token that an alias check uses to read its target. This is the check's own
      * token if it has one. Otherwise, a check from a configuration file gets an empty string, which
@@ -247,13 +261,26 @@ final class LocalTables {
      * checks by ID alone.
      */
     synchronized CheckDefinition withUniqueId(CheckDefinition definition) {
-        String qualifiedId = CheckIds.qualifiedId(definition);
-        LocalCheck other = checks.get(definition.id());
-        LocalCheck renamed = checks.get(qualifiedId);
-        return (renamed != null && renamed.belongsTo(definition.serviceId()))
-                        || (other != null && !other.belongsTo(definition.serviceId()))
-                ? definition.withIdentity(qualifiedId, definition.name(), definition.serviceId())
+        LocalCheck own = ownCheck(definition);
+        boolean isRenamed =
+                own == null
+                        ? checks.containsKey(definition.id())
+                        : !isSameId(own.id(), definition.id());
+        return isRenamed
+                ? definition.withIdentity(
+                        CheckIds.qualifiedId(definition), definition.name(), definition.serviceId())
                 : definition;
+    }
+
+    /** Returns the check of the definition's owner that has its ID, renamed or not, or null. */
+    synchronized @Nullable LocalCheck ownCheck(CheckDefinition definition) {
+        for (String id : List.of(definition.id(), CheckIds.qualifiedId(definition))) {
+            LocalCheck check = checks.get(id);
+            if (check != null && check.belongsTo(definition.serviceId())) {
+                return check;
+            }
+        }
+        return null;
     }
 
     /** Requires write permission on the check that a definition would replace, if there is one. */
@@ -311,15 +338,13 @@ final class LocalTables {
         embedded.forEach(check -> embeddedIds.add(group(check.id())));
         if (old != null) {
             boolean isTakeover = LocalService.isTakeover(old.definition, definition);
+            if (old.keepsOverriddenTags(entry)) {
+                entry.view = entry.view.withTags(old.view.tags());
+            }
             for (String checkId : List.copyOf(old.checkIds)) {
                 LocalCheck check = entry(checkId);
-                boolean removable =
-                        replace
-                                || (registrant.isReload()
-                                        && check.embedded
-                                        && check.source == source);
                 if (isTakeover
-                        || (removable
+                        || (replace
                                 && !embeddedIds.contains(group(checkId))
                                 && check.source != LocalState.Source.MAINTENANCE)) {
                     changeSet.removed().add(remove(check));
@@ -330,7 +355,7 @@ final class LocalTables {
             }
         }
         for (CheckDefinition check : embedded) {
-            putCheck(registrant, entry, check, true, changeSet);
+            putCheck(registrant, entry, check, changeSet);
         }
         return changeSet;
     }
@@ -359,8 +384,8 @@ final class LocalTables {
         authorizeReplacement(registrant.authority(), definition);
         registrant.admission().run();
 
-        var changeSet = new ChangeSet(null);
-        putCheck(registrant, service, definition, false, changeSet);
+        var changeSet = new ChangeSet();
+        putCheck(registrant, service, definition, changeSet);
         return changeSet;
     }
 
@@ -369,24 +394,24 @@ final class LocalTables {
             Registrant registrant,
             @Nullable LocalService service,
             CheckDefinition definition,
-            boolean embedded,
             ChangeSet changeSet) {
         LocalState.Source source = registrant.source();
         LocalCheck old = checks.get(definition.id());
         if (old != null
                 && old.definition.equals(definition)
                 && old.source == source
-                && old.embedded == embedded) {
-            if (!registrant.isReload()) {
+                && !old.isPlaceholder) {
+            if (source != LocalState.Source.FILE) {
+                old.isFailing = false;
                 changeSet.again().add(old);
             }
             return;
         }
         AgentService serviceView = service == null ? null : service.view;
         HealthCheck view = ServiceMapper.healthCheck(definition, node.node(), serviceView);
-        var entry = new LocalCheck(definition, source, embedded, view);
+        var entry = new LocalCheck(definition, source, view);
         if (old != null) {
-            if (source != LocalState.Source.MAINTENANCE) {
+            if (source != LocalState.Source.MAINTENANCE && old.belongsTo(definition.serviceId())) {
                 entry.inheritState(old);
             }
             changeSet.removed().add(remove(old));
@@ -421,7 +446,7 @@ final class LocalTables {
         if (found.isEmpty()) {
             return null;
         }
-        ChangeSet changeSet = new ChangeSet(null);
+        ChangeSet changeSet = new ChangeSet();
         changeSet.removed().add(remove(found.getFirst()));
         return changeSet;
     }
@@ -502,7 +527,9 @@ final class LocalTables {
     synchronized void mergeFromCatalog(String group, SyncEntry remote, boolean isServicePending) {
         for (HealthCheck remoteCheck : remote.checks()) {
             LocalCheck check = checks.get(remoteCheck.checkId());
-            if (check != null && check.view.status().equals(remoteCheck.status())) {
+            if (check != null
+                    && check.belongsTo(remoteCheck.serviceId())
+                    && check.view.status().equals(remoteCheck.status())) {
                 check.view = check.view.with(c -> c.since = remoteCheck.since());
             }
         }

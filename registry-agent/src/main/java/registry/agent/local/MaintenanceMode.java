@@ -49,8 +49,7 @@ final class MaintenanceMode {
                         FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
                         memory.admitMaintenance(check);
                     };
-            return tables.putCheck(
-                    new Registrant(authority, Source.MAINTENANCE, false, admission), check);
+            return tables.putCheck(new Registrant(authority, Source.MAINTENANCE, admission), check);
         }
     }
 

@@ -19,10 +19,9 @@ class LocalMemoryTest {
         tables.putCheck(registrant, check("a", 10_000));
         tables.putCheck(registrant, check("a@node", 100));
 
-        // A registration of "a" now replaces "a@node".
-        assertThatThrownBy(() -> exhausted.admit(null, List.of(check("a", 9_000))))
+        assertThatThrownBy(() -> exhausted.admit(null, List.of(check("a@node", 9_000))))
                 .hasMessageContaining("not enough heap memory");
-        assertThatCode(() -> exhausted.admit(null, List.of(check("a", 50))))
+        assertThatCode(() -> exhausted.admit(null, List.of(check("a", 9_000))))
                 .doesNotThrowAnyException();
     }
 

@@ -1,0 +1,170 @@
+package registry.agent.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
+import static registry.agent.local.LocalFixture.await;
+import static registry.agent.local.LocalFixture.files;
+import static registry.agent.local.LocalFixture.service;
+import static registry.common.acl.Authorizer.ALLOW_ALL;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.check.CheckDefinition;
+import registry.agent.check.Checks;
+import registry.agent.config.AgentConfig.Definitions;
+import registry.agent.config.ServiceDefinition;
+import registry.api.HealthCheck;
+import registry.common.task.VirtualClock;
+
+class CriticalServiceReaperTest {
+    private static final Duration TTL = Duration.ofMinutes(10);
+    private static final Duration PERIOD = Duration.ofMinutes(3);
+    private static final Duration MINUTE = Duration.ofMinutes(1);
+    private static final CheckDefinition BEAT = Checks.reaped("beat", TTL, PERIOD);
+    private static final ServiceDefinition WEB = service("web", "web", BEAT);
+
+    private final FakeServers servers = new FakeServers();
+    private final VirtualClock clock = new VirtualClock();
+
+    @AutoClose private LocalFixture local;
+
+    @BeforeEach
+    void open(@TempDir Path dir) throws Exception {
+        local = LocalFixture.open(dir, servers, clock, NO_DEFINITIONS);
+        await(() -> assertThat(local.state.nameProblem()).isEmpty());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"unchanged", "redefined", "check only"})
+    void registrationGivesAnExpiredCheckItsTtlAndANewPeriod(String kind) {
+        register(WEB);
+        clock.advance(TTL.plus(PERIOD).minus(MINUTE));
+
+        switch (kind) {
+            case "unchanged" -> register(WEB);
+            case "redefined" ->
+                    register(
+                            service(
+                                    "web",
+                                    "web",
+                                    Checks.reaped("beat", TTL.plusSeconds(1), PERIOD)));
+            default -> local.state.addCheck(ALLOW_ALL, Checks.onService(BEAT, "web"));
+        }
+
+        assertRemovedAfter(TTL.plus(PERIOD), "web");
+    }
+
+    @Test
+    void registrationRestartsThePeriodOfChecksThatItDoesNotList() {
+        register(WEB);
+        clock.advance(TTL.plus(PERIOD).minus(MINUTE));
+
+        register(service("web", "web"));
+
+        assertRemovedAfter(PERIOD, "web");
+    }
+
+    @Test
+    void reloadKeepsThePeriodAndBringsBackARemovedService() {
+        local.state.reload(files(WEB));
+        report("critical");
+        clock.advance(MINUTE);
+
+        Definitions edited = files(service("web", "web", BEAT, Checks.ttl("other", TTL)));
+        local.state.reload(edited);
+
+        assertRemovedAfter(PERIOD.minus(MINUTE), "web");
+        local.state.reload(edited);
+        assertThat(local.state.checks()).containsOnlyKeys("beat", "other");
+    }
+
+    @Test
+    void restoredFailureStartsNoPeriodButTheNextOneDoes() throws Exception {
+        register(WEB);
+        report("critical");
+        local.restart(NO_DEFINITIONS);
+        clock.advance(PERIOD.plus(MINUTE));
+
+        report("critical");
+
+        assertRemovedAfter(PERIOD, "web");
+    }
+
+    @Test
+    void removesServiceWhoseTtlHadExpiredBeforeTheRestart() throws Exception {
+        register(WEB);
+        clock.advance(TTL);
+
+        local.restart(NO_DEFINITIONS);
+
+        assertRemovedAfter(TTL.plus(PERIOD), "web");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"leave", "reboot", "partition"})
+    void outdatedResultStartsNoPeriodButTheEndOfTheTtlDoes(String cause) throws Exception {
+        register(WEB);
+        report("passing");
+        register(
+                service(
+                        "proxy",
+                        "proxy",
+                        Checks.check(
+                                "alias",
+                                json ->
+                                        json.put("AliasService", "web")
+                                                .putPOJO(
+                                                        "DeregisterCriticalServiceAfter",
+                                                        PERIOD))));
+        clock.advance(Duration.ofSeconds(1));
+
+        switch (cause) {
+            case "leave" -> {
+                local.state.stopSync();
+                servers.deregisterExternally("n1", "", "");
+                local.restart(NO_DEFINITIONS);
+            }
+            case "reboot" -> {
+                LocalStore.Changes changes = local.store.changes();
+                changes.putBootId("earlier");
+                changes.submit();
+                local.restart(NO_DEFINITIONS);
+            }
+            default -> {
+                local.state.discardCheckOutput(true);
+                servers.registerExternally(
+                        "n1",
+                        null,
+                        ServiceMapper.withResult(
+                                servers.checks("n1").get("beat"),
+                                "critical",
+                                clock.now(),
+                                HealthCheck.OUTDATED_OUTPUT));
+            }
+        }
+        await(() -> assertThat(servers.status("n1", "alias")).isEqualTo("critical"));
+
+        assertRemovedAfter(TTL.plus(PERIOD), "web", "proxy");
+    }
+
+    private void register(ServiceDefinition service) {
+        local.state.addService(ALLOW_ALL, service, false);
+    }
+
+    private void report(String status) {
+        local.state.updateTtl(ALLOW_ALL, "beat", status, "");
+    }
+
+    private void assertRemovedAfter(Duration delay, String... serviceIds) {
+        clock.advance(delay.minusSeconds(1));
+        assertThat(local.state.services()).containsOnlyKeys(serviceIds);
+        clock.advance(MINUTE);
+        assertThat(local.state.services()).isEmpty();
+    }
+}
