@@ -38,6 +38,15 @@ public final class CheckScheduler {
 
     private static final Duration JITTER_PER_CHECK = Duration.ofMillis(2);
 
+    /**
+     * The jitter window for each other passing check that is waiting for its first run. Checks that
+     * start together keep running together, and can overload an application that they share. A
+     * check that starts as passing does not keep its service from traffic, so it can wait longer.
+     */
+    private static final Duration JITTER_PER_PASSING_CHECK = Duration.ofMillis(300);
+
+    private static final Duration MAX_PASSING_JITTER = Duration.ofSeconds(10);
+
     /** The buffers of a running check, without its output. */
     private static final int RUN_BYTES = 24 << 10;
 
@@ -62,6 +71,7 @@ public final class CheckScheduler {
     private final ClientTls verifyingTls;
     private final ClientTls skipVerifyTls;
     private final AtomicInteger waitingForFirstRun = new AtomicInteger();
+    private final AtomicInteger passingBeforeFirstRun = new AtomicInteger();
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
     private final ClientQuota runs =
             new ClientQuota(MemoryBudget.LOCAL_STATE.bytes() / 8, Long.MAX_VALUE);
@@ -90,6 +100,7 @@ public final class CheckScheduler {
     /**
      * Starts a periodic check, or an alias check that follows the health of another node.
      *
+     * @param isPassing whether the check is passing until its first result
      * @param restricted whether to block connections to link-local and cloud metadata addresses
      * @param servers the client with which an alias check reads the checks of another node
      * @param listener the consumer of results, which is called on the check's virtual thread.
@@ -98,6 +109,7 @@ public final class CheckScheduler {
      */
     public Job start(
             CheckDefinition definition,
+            boolean isPassing,
             boolean restricted,
             ServerClient servers,
             Consumer<CheckResult> listener) {
@@ -108,7 +120,8 @@ public final class CheckScheduler {
                     definition.id());
             interval = MIN_INTERVAL;
         }
-        return new PeriodicJob(definition, restricted, servers, interval, listener).start();
+        return new PeriodicJob(definition, isPassing, restricted, servers, interval, listener)
+                .start();
     }
 
     /**
@@ -116,10 +129,20 @@ public final class CheckScheduler {
      * status is unknown until that run. The maximum delay grows with the number of waiting checks,
      * so that thousands of checks do not all run at once. It never exceeds the interval.
      */
-    Duration initialDelay(int waitingChecks, Duration interval) {
+    public Duration initialDelay(int waitingChecks, Duration interval) {
         long jitterNanos = JITTER_PER_CHECK.multipliedBy(waitingChecks).toNanos();
         return Duration.ofNanos(
                 random.nextLong(Math.clamp(jitterNanos, MIN_JITTER.toNanos(), interval.toNanos())));
+    }
+
+    /** Returns the random delay before the first run of a check that starts as passing. */
+    Duration passingDelay(int waitingChecks, Duration interval) {
+        return Duration.ofNanos(
+                random.nextLong(
+                        Math.clamp(
+                                JITTER_PER_PASSING_CHECK.multipliedBy(waitingChecks).toNanos(),
+                                MIN_JITTER.toNanos(),
+                                Math.min(interval.toNanos(), MAX_PASSING_JITTER.toNanos()))));
     }
 
     /**
@@ -167,6 +190,7 @@ public final class CheckScheduler {
 
         PeriodicJob(
                 CheckDefinition definition,
+                boolean isPassing,
                 boolean restricted,
                 ServerClient servers,
                 Duration interval,
@@ -178,11 +202,14 @@ public final class CheckScheduler {
             this.restricted = restricted;
             this.interval = interval;
             this.listener = listener;
-            Duration initialDelay = initialDelay(waitingForFirstRun.getAndIncrement(), interval);
+            AtomicInteger waiting = isPassing ? passingBeforeFirstRun : waitingForFirstRun;
+            int others = waiting.getAndIncrement();
+            Duration initialDelay =
+                    isPassing ? passingDelay(others, interval) : initialDelay(others, interval);
             this.thread =
                     Thread.ofVirtual()
                             .name("check-" + definition.id())
-                            .unstarted(() -> run(initialDelay));
+                            .unstarted(() -> run(initialDelay, waiting));
         }
 
         PeriodicJob start() {
@@ -191,12 +218,12 @@ public final class CheckScheduler {
             return this;
         }
 
-        private void run(Duration initialDelay) {
+        private void run(Duration initialDelay, AtomicInteger waiting) {
             try {
                 try {
                     awaitNextRun(initialDelay);
                 } finally {
-                    waitingForFirstRun.decrementAndGet();
+                    waiting.decrementAndGet();
                 }
                 while (true) {
                     runOnce();

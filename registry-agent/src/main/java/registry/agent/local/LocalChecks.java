@@ -51,6 +51,8 @@ final class LocalChecks implements AutoCloseable {
      */
     private static final int MAX_ALIAS_STEPS = 16;
 
+    private static final Duration MAX_RERUN_DELAY = Duration.ofSeconds(10);
+
     /** The room in a check's output for the text around the response, such as the URL. */
     private static final int OUTPUT_MARGIN_CHARS = 512;
 
@@ -211,6 +213,7 @@ final class LocalChecks implements AutoCloseable {
             job =
                     scheduler.start(
                             check.definition,
+                            localTables.withLock(() -> Severity.of(check.view) == Severity.PASSING),
                             blockLinkLocal,
                             new AgentTokenClient(servers, () -> localTables.aliasToken(check)),
                             result -> updateStatus(check, result));
@@ -305,12 +308,17 @@ final class LocalChecks implements AutoCloseable {
                     .filter(check -> !check.output().equals(HealthCheck.OUTDATED_OUTPUT))
                     .forEach(check -> current.add(check.checkId()));
         }
+        int outdated = 0;
         for (LocalCheck check : localTables.allChecks()) {
-            if (!current.contains(check.id())) {
-                update(
+            if (!current.contains(check.id())
+                    && update(
                             check,
                             () -> check.restored ? check.insteadOfOutdatedResult() : null,
-                            Origin.PROVISIONAL);
+                            Origin.PROVISIONAL)
+                    && check.definition.hasInterval()) {
+                // The first run was scheduled for a passing check, which can wait for seconds.
+                clock.after(
+                        scheduler.initialDelay(outdated++, MAX_RERUN_DELAY), () -> restart(check));
             }
         }
         for (HealthCheck catalogCheck : inCatalog) {

@@ -37,6 +37,7 @@ class CheckSchedulerTest {
         scheduler.start(
                 Checks.script("a", Duration.ofMillis(100), "echo hi"),
                 false,
+                false,
                 servers,
                 results::add);
         for (int run = 0; run < 3; run++) {
@@ -48,7 +49,8 @@ class CheckSchedulerTest {
     @Test
     void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
-                scheduler.start(Checks.script("a", MINUTE, "true"), false, servers, results::add);
+                scheduler.start(
+                        Checks.script("a", MINUTE, "true"), false, false, servers, results::add);
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -61,6 +63,7 @@ class CheckSchedulerTest {
         job.complete(
                 scheduler.start(
                         Checks.script("a", MINUTE, "true"),
+                        false,
                         false,
                         servers,
                         result -> {
@@ -89,11 +92,28 @@ class CheckSchedulerTest {
         assertThat(scheduler.initialDelay(1_000_000, MINUTE)).isLessThan(MINUTE);
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {5, 10, 3600})
+    void spreadsPassingChecksOverTenSecondsOrTheirInterval(int intervalSeconds) {
+        Duration interval = Duration.ofSeconds(intervalSeconds);
+        Duration window = Duration.ofSeconds(Math.min(intervalSeconds, 10));
+        var delays = new ArrayList<Duration>();
+        for (int others = 0; others < 100; others++) {
+            delays.add(scheduler.passingDelay(others, interval));
+        }
+
+        assertThat(delays.getFirst()).isLessThan(Duration.ofMillis(100));
+        assertThat(delays).allMatch(delay -> delay.compareTo(window) < 0);
+        assertThat(delays)
+                .filteredOn(delay -> delay.compareTo(window.dividedBy(2)) > 0)
+                .hasSizeGreaterThan(20);
+    }
+
     @Test
     void reportsResultOnlyAfterThresholdIsReached() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(countingCheck(exit, 3, 0, 2), false, servers, results::add);
+                scheduler.start(countingCheck(exit, 3, 0, 2), false, false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -110,7 +130,7 @@ class CheckSchedulerTest {
     void reportsWarningBeforeCriticalThreshold() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(countingCheck(exit, 0, 2, 3), false, servers, results::add);
+                scheduler.start(countingCheck(exit, 0, 2, 3), false, false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
@@ -143,6 +163,7 @@ class CheckSchedulerTest {
                 scheduler.start(
                         Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"),
                         false,
+                        false,
                         servers,
                         results::add);
         awaitWakeUp().until(() -> Files.exists(pid) && Files.size(pid) > 1);
@@ -174,7 +195,7 @@ class CheckSchedulerTest {
                         CheckDefinition.class);
 
         scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
-                .start(definition, false, servers, results::add);
+                .start(definition, false, false, servers, results::add);
 
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }
@@ -196,7 +217,7 @@ class CheckSchedulerTest {
                 Checks.check("a", check -> check.put("Broken", thrown).put("Interval", "1m"));
         CheckScheduler.Job job =
                 scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
-                        .start(definition, false, servers, results::add);
+                        .start(definition, false, false, servers, results::add);
 
         for (int run = 0; run < 2; run++) {
             CheckResult result = results.poll(WAKEUP_SECONDS, SECONDS);

@@ -23,7 +23,8 @@ class RemoteAliasCheckTest {
     @Test
     void mirrorsServiceOnAnotherNode() throws Exception {
         CheckScheduler.Job job =
-                scheduler.start(Checks.alias("al", "n2", "web"), false, servers, results::add);
+                scheduler.start(
+                        Checks.alias("al", "n2", "web"), false, false, servers, results::add);
         try {
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));
