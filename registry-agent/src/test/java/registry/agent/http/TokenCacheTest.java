@@ -9,8 +9,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 import registry.api.json.Json;
 import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
@@ -24,6 +26,7 @@ import registry.rpc.ServerRequest;
  * secrets.
  */
 @Tag("verify")
+@Isolated("measures the heap")
 class TokenCacheTest {
     /** The token secrets for which the agent has a blocking query in progress. */
     private final Set<String> watched = ConcurrentHashMap.newKeySet();
@@ -46,6 +49,12 @@ class TokenCacheTest {
                 .withIndex(1);
     }
 
+    /** Queries that are still ending would distort the next test's measurement. */
+    @AfterEach
+    void awaitQueries() {
+        await().until(watched::isEmpty);
+    }
+
     @Test
     void tokensWithEqualPoliciesShareTheirMemory() throws Exception {
         String policy =
@@ -53,7 +62,7 @@ class TokenCacheTest {
                         .mapToObj("key_prefix \"config/app-%d/\" { policy = \"read\" }"::formatted)
                         .collect(Collectors.joining("\n"));
         policies = List.of(policy + " #" + "x".repeat(200_000));
-        int tokens = 50;
+        int tokens = 100;
         try (var api = new TestApi(TestApi.config("{\"acl\": {\"enabled\": true}}"), this::grant)) {
             api.http.start();
             api.send("GET", "/v1/agent/checks?token=first");
@@ -63,8 +72,8 @@ class TokenCacheTest {
             }
             await().until(() -> watched.size() > tokens);
 
-            // A copy of either the text or the rules would take more than 100 KB per token.
-            await().until(this::liveHeapBytes, bytes -> bytes < before + tokens * 50_000L);
+            // A token that kept the text, the rules or a parser's buffer would take over 100 KB.
+            await().until(this::liveHeapBytes, bytes -> bytes < before + tokens * 40_000L);
         }
     }
 
