@@ -19,16 +19,16 @@ import registry.server.state.Keys;
 import registry.server.state.Tx;
 
 /**
- * The size limit of the health history. The history is the health summary's only record of what has
- * disappeared or been dismissed, so such entries are retained beyond the {@link #MAX_RECENT} newest
- * ones. When an entry is no longer among those:
+ * The size limit of the health history. The history is the health summary's only record of
+ * disappearances and dismissals, so such entries are retained beyond the {@link #MAX_RECENT} newest
+ * ones. When newer entries displace an entry:
  *
  * <ol>
  *   <li>The retained entries that it supersedes are deleted, so that they cannot become the latest
  *       again.
  *   <li>The entry is deleted, unless the summary still needs it.
- *   <li>If that leaves more than {@link #MAX_RETAINED} entries, those that are no longer needed are
- *       deleted, and then the oldest.
+ *   <li>If that leaves more than {@link #MAX_RETAINED} entries, the unneeded ones are deleted, and
+ *       then the oldest.
  * </ol>
  */
 @Deterministic

@@ -399,7 +399,7 @@ class DisappearanceTest {
         }
     }
 
-    /** Returns what the problems say, and what decides whether they send a notification. */
+    /** Returns the fields of each problem that decide its message and its notifications. */
     private List<String> diagnosis() {
         return summary().problems().stream()
                 .map(each ->
