@@ -4,14 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.common.identity.MembershipView;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.server.config.AclConfig;
 import registry.server.health.summary.HealthSummaryEndpoint;
+import registry.server.raft.Consensus;
+import registry.testsupport.PermissionProbes;
 
 /** Tests what the health summary reveals about services that a token cannot see in the catalog. */
 class HealthSummaryAclTest {
@@ -22,7 +29,7 @@ class HealthSummaryAclTest {
     void removeNode(@TempDir Path directory) {
         test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve);
         TokenContext.as(
-                PermissionsTest.ALL,
+                PermissionProbes.ALL,
                 () -> {
                     register("node1", "ledger");
                     register("node1", "shop");
@@ -73,7 +80,7 @@ class HealthSummaryAclTest {
         TestServer.write(
                 test.server,
                 ServerRequest.of(TestRoutes.named("PUT /v1/health/dismiss/"), id)
-                        .withToken(PermissionsTest.ALL + denial));
+                        .withToken(PermissionProbes.ALL + denial));
     }
 
     private void register(String node, String service) {
@@ -83,7 +90,53 @@ class HealthSummaryAclTest {
     }
 
     private String summary(String denial) {
-        return test.text(
-                HealthSummaryEndpoint.SUMMARY.name(), "", "token=" + PermissionsTest.ALL + denial);
+        return summaryWith(PermissionProbes.ALL + denial);
+    }
+
+    /** These findings come from gossip and Raft, so the filters of the catalog do not apply. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    warned   | node:warned:read
+                    expired  | node:expired:read
+                    rejected | node:rejected:read service:web:read
+                    homeless | node:homeless:read
+                    stranger | node:stranger:read
+                    voter2   | node:voter2:read
+                    n1       | node:n1:read
+                    """)
+    void namesMemberOnlyToTokenThatCanReadIt(String name, String needs) {
+        test.consensus.setClusterId("ours");
+        test.consensus.setHeaps(
+                List.of(
+                        test.consensus.peers().getFirst(),
+                        new Consensus.Peer("id-2", "voter2", "127.0.0.2:8300", false, true)),
+                Map.of());
+        Map.of(
+                        "warned", Map.of(MembershipView.WARNING + "disk", "full"),
+                        "expired",
+                                Map.of(
+                                        MembershipView.CERTIFICATE,
+                                        "2001-01-01T00:00:00Z/2002-01-01T00:00:00Z"),
+                        "rejected", Map.of(MembershipView.REJECTED_SERVICE_PREFIX + "web", "no"),
+                        "homeless", Map.of(MembershipView.REJECTED_SERVICE_PREFIX, "no"),
+                        "stranger", Map.of(MembershipView.CLUSTER_ID, "theirs"))
+                .forEach((member, metadata) ->
+                        test.members.put(
+                                member, "10.0.0.1", 0, MembershipView.State.ALIVE, "", metadata));
+        List<String> required = List.of(needs.split(" "));
+
+        for (String rules : PermissionProbes.sufficient(required)) {
+            assertThat(summaryWith(rules)).contains(name);
+        }
+        for (String rules : PermissionProbes.insufficient(required).values()) {
+            assertThat(summaryWith(rules)).doesNotContain(name);
+        }
+    }
+
+    private String summaryWith(String rules) {
+        return test.text(HealthSummaryEndpoint.SUMMARY.name(), "", "token=" + rules);
     }
 }

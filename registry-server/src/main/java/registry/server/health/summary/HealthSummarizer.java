@@ -92,7 +92,9 @@ final class HealthSummarizer {
         var observed =
                 new Observations(
                         now,
-                        voters.servers(),
+                        voters.servers()
+                                .naming(name ->
+                                        caller.allows(Permission.read(Resource.NODE, name))),
                         unreachableHosts,
                         session -> lastRenewal(session, now),
                         mayReportAbsence);

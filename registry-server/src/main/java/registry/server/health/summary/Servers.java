@@ -3,6 +3,8 @@ package registry.server.health.summary;
 import java.time.Instant;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /**
  * The Raft voters as seen by this server.
@@ -17,6 +19,15 @@ record Servers(
         int voters,
         SortedMap<String, Absent> unavailable,
         SortedSet<String> disconnected) {
+    /** Returns a copy with placeholders for the unavailable voters that may not be named. */
+    Servers naming(Predicate<String> mayName) {
+        var named = new TreeMap<String, Absent>();
+        unavailable.forEach((name, absent) ->
+                named.put(
+                        mayName.test(name) ? name : "(hidden " + (named.size() + 1) + ")", absent));
+        return new Servers(hasLeader, voters, named, disconnected);
+    }
+
     /** The reason why a voter is unavailable. */
     enum Absence {
         /** Gossip does not list the server as alive. */
