@@ -5,15 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.PermissionProbes.ALL;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,6 +29,7 @@ import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Rule;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
+import registry.server.acl.AclEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.UiEndpoint;
 import registry.server.health.summary.HealthSummaryEndpoint;
@@ -36,35 +38,47 @@ import registry.server.operator.StatusEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 import registry.server.state.State;
 import registry.server.txn.TxnEndpoint;
+import registry.testsupport.PermissionProbes;
 
 /**
- * Tests the permissions that the routes require. Each request is sent without a token, with one
- * required permission missing, and with exactly the required permissions. For simplicity, a token's
- * secret is the text of its ACL rules.
+ * Tests the permissions that the routes require. Each request is sent without a token, and with the
+ * policies of {@link PermissionProbes}. For simplicity, a token's secret is the text of its ACL
+ * rules.
  */
 class PermissionsTest {
     private static final String DENIED = "Permission denied";
-    static final String ALL =
-            Stream.of("agent", "event", "key", "node", "query", "service", "session")
-                            .map(resource -> resource + "_prefix \"\" { policy = \"write\" }\n")
-                            .collect(Collectors.joining())
-                    + "acl = \"write\"\nkeyring = \"write\"\noperator = \"write\"\n";
 
     /**
      * A request and the permissions that it needs.
      *
      * @param method the name of the route
-     * @param needs the rules that grant exactly the required permissions
+     * @param input the name, parameters and body of the request, for failure messages
+     * @param needs the required permissions; see {@link PermissionProbes}
      * @param send sends the request and returns the response as text
      * @param shows for a route that filters its results, text that appears in the response only if
      *     the caller has the permissions. It is empty for a route that denies the request instead.
      */
     private record Case(
-            String method, List<String> needs, Function<TestServer, String> send, String shows) {}
+            String method,
+            String input,
+            List<String> needs,
+            Function<TestServer, String> send,
+            String shows) {
+        Case showing(String text) {
+            return new Case(method, input, needs, send, text);
+        }
+
+        @Override
+        public String toString() {
+            return method + " " + input + " " + shows;
+        }
+    }
 
     @TempDir Path directory;
     private String session = "";
     private String query = "";
+    private String template = "";
+    private String unnamed = "";
 
     private static String read(TestServer test, String method, String name, String... params) {
         var reply = test.get(method, name, params);
@@ -75,7 +89,12 @@ class PermissionsTest {
 
     private static Case reads(
             String method, String name, String shows, List<String> needs, String... params) {
-        return new Case(method, needs, test -> read(test, method, name, params), shows);
+        return new Case(
+                method,
+                name + List.of(params),
+                needs,
+                test -> read(test, method, name, params),
+                shows);
     }
 
     private static Case writes(String method, String name, String body, String... needs) {
@@ -87,6 +106,7 @@ class PermissionsTest {
     private static Case writes(ServerRequest request, String... needs) {
         return new Case(
                 request.route().name(),
+                request.name() + request.params() + new String(request.body(), UTF_8),
                 List.of(needs),
                 test -> TestServer.write(test.server, request.withToken(TokenContext.secret())),
                 "");
@@ -96,17 +116,23 @@ class PermissionsTest {
         return "%s \"%s\" { policy = \"%s\" }".formatted(resource, name, access);
     }
 
-    private static final String N = rule("node", "node1", "read");
-    private static final String S = rule("service", "web", "read");
-    private static final String NODE = rule("node", "node1", "write");
-    private static final String WEB = rule("service", "web", "write");
-    private static final String KEY = rule("key", "app/a", "write");
-    private static final String TREE = "key_prefix \"app/\" { policy = \"write\" }";
-    private static final String QUERY = rule("query", "find", "write");
-    private static final String SESSION = rule("session", "node1", "write");
-    private static final String OPERATOR = "operator = \"read\"";
-    private static final String OPERATE = "operator = \"write\"";
-    private static final String ACL = "acl = \"write\"";
+    private static final String N = "node:node1:read";
+    private static final String S = "service:web:read";
+    private static final String NODE = "node:node1:write";
+    private static final String WEB = "service:web:write";
+    private static final String DB = "service:db:write";
+    private static final String NEW = "service:new:write";
+    private static final String NODE_OR_WEB = NODE + "," + WEB;
+    private static final String KEY = "key:app/a:write";
+    private static final String READ_KEY = "key:app/a:read";
+    private static final String TREE = "key_prefix:app/:write";
+    private static final String QUERY = "query:find:write";
+    private static final String SESSION = "session:node1:write";
+    private static final String OPERATOR = "operator::read";
+    private static final String OPERATE = "operator::write";
+    private static final String ACL = "acl::write";
+    private static final String READ_ACL = "acl::read";
+    private static final String TOKEN_SECRET = "bbbbbbbb-1111-2222-3333-444444444444";
     private static final String ID = "aaaaaaaa-1111-2222-3333-444444444444";
 
     private List<Case> cases() {
@@ -142,19 +168,23 @@ class PermissionsTest {
         all.add(reads(UiEndpoint.COUNTS.name(), "", "", List.of(OPERATOR)));
         all.add(reads(StatusEndpoint.LEADER.name(), "", "", List.of()));
         all.add(reads(StatusEndpoint.PEERS.name(), "", "", List.of()));
-        all.add(reads("GET /v1/kv/", "app/a", "", List.of(rule("key", "app/a", "read"))));
-        all.add(reads("GET /v1/kv/", "absent", "", List.of(rule("key", "absent", "read"))));
-        List<String> key = List.of(rule("key", "app/a", "read"));
-        all.add(reads("GET /v1/kv/", "app/", "app/a", key, "recurse"));
-        all.add(reads("GET /v1/kv/", "", "app/a", key, "keys"));
-        List<String> sessions = List.of(rule("session", "node1", "read"));
+        all.add(reads("GET /v1/catalog/services", "", "web", both, "filter=ServicePort == 0"));
+        all.add(reads("GET /v1/catalog/services", "", "web", both, "node-meta=rack:a"));
+        all.add(reads("GET /v1/internal/ui/nodes", "", "\"web\"", both));
+        List<String> key = List.of(READ_KEY);
+        all.add(reads("GET /v1/kv/", "app/a", "", key));
+        all.add(reads("GET /v1/kv/", "app/a", "", key, "raw"));
+        all.add(reads("GET /v1/kv/", "absent", "", List.of("key:absent:read")));
+        for (String each : List.of("app/a", "app/b")) {
+            List<String> needs = List.of("key:" + each + ":read");
+            all.add(reads("GET /v1/kv/", "app/", each, needs, "recurse"));
+            all.add(reads("GET /v1/kv/", "", each, needs, "keys"));
+            all.add(reads("GET /v1/kv/", "app/", each, needs, "keys", "separator=/"));
+        }
+        List<String> sessions = List.of("session:node1:read");
         all.add(reads("GET /v1/session/info/", session, "node1", sessions));
         all.add(reads("GET /v1/session/node/", "node1", "node1", sessions));
         all.add(reads("GET /v1/session/list", "", "node1", sessions));
-        List<String> queries = List.of(rule("query", "find", "read"));
-        all.add(reads("GET /v1/query", "", "find", queries));
-        all.add(reads("GET /v1/query/", query, "", queries));
-        all.add(reads("GET /v1/query/*/explain", "find", "", queries));
         all.add(
                 reads(
                         QueryEndpoint.EXECUTE_REMOTE.name(),
@@ -162,48 +192,9 @@ class PermissionsTest {
                         "node1",
                         both));
         all.add(reads(QueryEndpoint.EXECUTE.name(), "find", "node1", both));
-        String get = "{\"Ops\":[{\"KV\":{\"Verb\":\"%s\",\"Key\":\"%s\",\"Index\":1}}]}";
-        all.add(reads(TxnEndpoint.READ.name(), get.formatted("get", "app/a"), "app/a", key));
-        all.add(reads(TxnEndpoint.READ.name(), get.formatted("get-tree", "app/"), "app/a", key));
-        all.add(reads(TxnEndpoint.READ.name(), get.formatted("check-index", "app/a"), "", key));
-        String service =
-                "{\"Ops\":[{\"Service\":{\"Verb\":\"get\",\"Node\":\"node1\",\"Service\":{\"ID\":\"web\",\"Service\":\"web\"}}}]}";
-        all.add(reads(TxnEndpoint.READ.name(), service, "", both));
-
-        String register = AgentNodeEndpoint.REGISTER.name();
-        all.add(
-                writes(
-                        "PUT /v1/catalog/register",
-                        "",
-                        "{\"Node\":\"node1\",\"Address\":\"other\"}",
-                        NODE));
-        all.add(writes(register, "", "{\"Node\":\"node1\",\"Address\":\"other\"}", NODE));
-        all.add(writes(register, "", "{\"Node\":\"NODE1\",\"Address\":\"other\"}", NODE));
-        String unchanged = "{\"Node\":\"node1\",\"SkipNodeUpdate\":true,";
-        all.add(writes(register, "", unchanged + "\"Service\":{\"Service\":\"web\"}}", WEB));
-        String renamed = "\"Service\":{\"ID\":\"web\",\"Service\":\"other\"}}";
-        all.add(writes(register, "", unchanged + renamed, WEB, rule("service", "other", "write")));
-        String reserved = "\"Service\":{\"ID\":\"Consul\",\"Service\":\"web\"}}";
-        all.add(
-                writes(
-                        register,
-                        "",
-                        unchanged + reserved,
-                        WEB,
-                        rule("service", "consul", "write")));
-        all.add(writes(register, "", unchanged + "\"Checks\":[{\"Name\":\"new\"}]}", NODE));
-        String stolen = "\"Checks\":[{\"CheckID\":\"web-check\",\"ServiceID\":\"db\"}]}";
-        all.add(writes(register, "", unchanged + stolen, WEB, rule("service", "db", "write")));
-        String moved = "{\"Node\":\"node2\",\"ID\":\"%s\",\"Address\":\"x\"}".formatted(ID);
-        all.add(writes(register, "", moved, NODE, rule("node", "node2", "write")));
         all.add(reads("GET /v1/coordinate/nodes", "", "", List.of()));
         all.add(reads("GET /v1/coordinate/node/", "node1", "", List.of()));
         all.add(writes("PUT /v1/coordinate/update", "", "{\"Node\":\"node1\"}", NODE));
-        String deregister = "PUT /v1/catalog/deregister";
-        all.add(writes(deregister, "", "{\"Node\":\"node1\",\"ServiceID\":\"web\"}", WEB));
-        all.add(writes(deregister, "", "{\"Node\":\"node1\",\"ServiceID\":\"web\"}", NODE));
-        all.add(writes(deregister, "", "{\"Node\":\"node1\",\"CheckID\":\"web-check\"}", WEB));
-        all.add(writes(deregister, "", "{\"Node\":\"node1\"}", NODE));
 
         for (KvWrite.Verb verb : KvWrite.Verb.values()) {
             boolean tree = verb == KvWrite.Verb.DELETE_TREE;
@@ -213,24 +204,6 @@ class PermissionsTest {
         all.add(writes("PUT /v1/session/create", "", "{\"Node\":\"node1\"}", SESSION));
         all.add(writes("PUT /v1/session/renew/", session, "", SESSION));
         all.add(writes("PUT /v1/session/destroy/", session, "", SESSION));
-        for (String verb : List.of("set", "cas", "delete", "delete-cas", "lock", "unlock")) {
-            all.add(writes(TxnEndpoint.APPLY.name(), "", get.formatted(verb, "app/a"), KEY));
-        }
-        all.add(writes(TxnEndpoint.APPLY.name(), "", get.formatted("delete-tree", "app/"), TREE));
-        for (String verb : List.of("set", "cas", "delete", "delete-cas")) {
-            all.add(writes(TxnEndpoint.APPLY.name(), "", service.replace("get", verb), WEB));
-            String node = "{\"Ops\":[{\"Node\":{\"Verb\":\"%s\",\"Node\":{\"Node\":\"node1\"}}}]}";
-            all.add(writes(TxnEndpoint.APPLY.name(), "", node.formatted(verb), NODE));
-            String check =
-                    "{\"Ops\":[{\"Check\":{\"Verb\":\"%s\",\"Check\":{\"Node\":\"node1\",\"CheckID\":\"web-check\",\"ServiceID\":\"web\"}}}]}";
-            all.add(writes(TxnEndpoint.APPLY.name(), "", check.formatted(verb), WEB));
-        }
-        String named = "{\"Name\":\"%s\",\"Service\":{\"Service\":\"web\"}}";
-        String second = rule("query", "second", "write");
-        all.add(writes("POST /v1/query", "", named.formatted("second"), second));
-        String third = rule("query", "third", "write");
-        all.add(writes("PUT /v1/query/", query, named.formatted("third"), QUERY, third));
-        all.add(writes("DELETE /v1/query/", query, "", QUERY));
 
         String operator = "GET /v1/operator/";
         for (String what :
@@ -242,6 +215,13 @@ class PermissionsTest {
                         "usage")) {
             all.add(writes(operator + what, "", "", OPERATOR));
         }
+        all.add(
+                writes(
+                        ServerRequest.of(
+                                TestRoutes.named("DELETE /v1/operator/raft/peer"),
+                                "",
+                                Map.of("address", List.of("x"))),
+                        OPERATE));
         Map<String, List<String>> x = Map.of("id", List.of("x"));
         for (String what :
                 List.of(
@@ -250,7 +230,7 @@ class PermissionsTest {
             all.add(writes(ServerRequest.of(TestRoutes.named(what), "", x), OPERATE));
         }
         all.add(writes("Catalog.ForceLeave", "node1", "", OPERATE));
-        all.add(writes("Catalog.Leave", "node1", "", rule("node", "node1", "write")));
+        all.add(writes("Catalog.Leave", "node1", "", NODE));
         all.add(writes("PUT /v1/health/dismiss/", "node:x", "", OPERATE));
         all.add(writes("PUT /v1/operator/autopilot/configuration", "", "{}", OPERATE));
         all.add(reads("Snapshot.Save", "", "", List.of(ACL)));
@@ -258,7 +238,276 @@ class PermissionsTest {
         for (String step : List.of("Stage", "Commit", "Drop")) {
             all.add(writes("Snapshot." + step, "", "{\"Restore\":\"r\"}", ACL));
         }
+        addCatalogWrites(all);
+        addTransactions(all);
+        addPreparedQueries(all);
+        addAclRoutes(all);
         return all;
+    }
+
+    /** Returns JSON that was written with single quotes. */
+    private static String json(String template, Object... values) {
+        return template.formatted(values).replace('\'', '"');
+    }
+
+    /** The service definitions to write on node1, with their needs. */
+    private static Map<String, String[]> serviceWrites() {
+        return Map.of(
+                "{'Service':'web'}", needs(WEB),
+                "{'Service':'new'}", needs(NEW),
+                "{'ID':'web','Service':'new'}", needs(WEB, NEW),
+                "{'ID':'x','Service':'WEB'}", needs(WEB, "service:WEB:write"),
+                "{'ID':'Consul','Service':'web'}", needs(WEB, "service:consul:write"),
+                "{'Service':'new','Kind':'connect-proxy','Proxy':{'DestinationServiceName':'web','destination_service_name':'db'}}",
+                        needs(NEW, WEB, DB));
+    }
+
+    /** The fields of the checks to write on node1, with their needs. */
+    private static Map<String, String[]> checkWrites() {
+        return Map.of(
+                "'CheckID':'new'", needs(NODE),
+                "'CheckID':'new','ServiceID':'web'", needs(WEB),
+                "'CheckID':'new','ServiceID':'absent'", needs(NODE),
+                "'CheckID':'new','ServiceID':'web','ServiceName':'db'", needs(WEB),
+                "'CheckID':'web-check'", needs(NODE, WEB),
+                "'CheckID':'web-check','ServiceID':'db'", needs(WEB, DB),
+                "'Name':'web-check','ServiceID':'db'", needs(WEB, DB),
+                "'CheckID':'node-check','ServiceID':'web'", needs(NODE, WEB),
+                "'CheckID':'serfHealth','ServiceID':'web'", needs(NODE, WEB),
+                "'CheckID':'_node_maintenance','ServiceID':'web'", needs(NODE, WEB));
+    }
+
+    private static String[] needs(String... needs) {
+        return needs;
+    }
+
+    private static void addCatalogWrites(List<Case> all) {
+        var bodies = new TreeMap<String, String[]>();
+        String node =
+                json("'Node':'node1','ID':'%s','Address':'127.0.0.1','NodeMeta':{'rack':'a'}", ID);
+        String web = ",'Service':{'Service':'web'}";
+        bodies.put(node, needs(NODE));
+        bodies.put(node + web, needs(WEB));
+        for (String changed :
+                List.of(
+                        node.replace("node1", "NODE1"),
+                        node.replace(ID, ID.replace('a', 'b')),
+                        node.replace("127.0.0.1", "other"),
+                        node.replace("rack", "row"),
+                        node + ",'TaggedAddresses':{'wan':'other'}",
+                        node + ",'Locality':{'Region':'other'}")) {
+            bodies.put(changed + web, needs(NODE, WEB));
+        }
+        bodies.put(node.replace("node1", "node2"), needs(NODE, "node:node2:write"));
+        bodies.put(
+                "'Node':'node2','Address':'x','SkipNodeUpdate':true" + web,
+                needs("node:node2:write", WEB));
+        String unchanged = "'Node':'node1','SkipNodeUpdate':true";
+        bodies.put(unchanged, needs(NODE));
+        serviceWrites()
+                .forEach(
+                        (service, needs) -> bodies.put(unchanged + ",'Service':" + service, needs));
+        checkWrites()
+                .forEach((check, needs) ->
+                        bodies.put(unchanged + ",'Checks':[{" + check + "}]", needs));
+        bodies.put(
+                unchanged
+                        + ",'Service':{'Service':'new'},'Checks':[{'Name':'a','ServiceID':'web'},"
+                        + "{'Name':'b'},{'Name':'c','ServiceID':'new'},{'Name':'d','ServiceID':'db'}]",
+                needs(NEW, WEB, NODE, DB));
+        String register = "PUT /v1/catalog/register";
+        for (String route : List.of(register, AgentNodeEndpoint.REGISTER.name())) {
+            bodies.forEach((body, needs) -> all.add(writes(route, "", json("{%s}", body), needs)));
+        }
+        String singleAndList = ",'Check':{'Name':'a'},'Checks':[{'Name':'b','ServiceID':'web'}]";
+        all.add(writes(register, "", json("{%s}", unchanged + singleAndList), NODE, WEB));
+
+        Map.of(
+                        "", NODE,
+                        ",'ServiceID':'web'", NODE_OR_WEB,
+                        ",'ServiceID':'absent'", NODE,
+                        ",'CheckID':'web-check'", NODE_OR_WEB,
+                        ",'CheckID':'node-check'", NODE)
+                .forEach((target, need) ->
+                        all.add(
+                                writes(
+                                        "PUT /v1/catalog/deregister",
+                                        "",
+                                        json("{'Node':'node1'%s}", target),
+                                        need)));
+    }
+
+    private static void addTransactions(List<Case> all) {
+        String kv = "{'KV':{'Verb':'%s','Key':'%s','Index':1}}";
+        String node = "{'Node':{'Verb':'%s','Node':{%s}}}";
+        String service = "{'Service':{'Verb':'%s','Node':'node1','Service':%s}}";
+        String check = "{'Check':{'Verb':'%s','Check':{'Node':'node1',%s}}}";
+        String byId = "'Node':'node2','ID':'" + ID + "'";
+
+        var reads = new TreeMap<String, String[]>();
+        reads.put(kv.formatted("check-index", "app/a"), needs(READ_KEY));
+        reads.put(kv.formatted("check-session", "app/a"), needs(READ_KEY));
+        reads.put(node.formatted("get", "'Node':'node1'"), needs(N));
+        reads.put(node.formatted("get", byId), needs(N));
+        reads.put(service.formatted("get", "{'ID':'web','Service':'db'}"), needs(N, S));
+        reads.put(check.formatted("get", "'CheckID':'node-check'"), needs(N));
+        reads.put(check.formatted("get", "'CheckID':'web-check'"), needs(N, S));
+        reads.put(
+                kv.formatted("check-index", "app/a") + "," + kv.formatted("check-index", "app/b"),
+                needs(READ_KEY, "key:app/b:read"));
+
+        var writes = new TreeMap<String, String[]>();
+        // A transaction without a write operation must use the other route.
+        String setX = kv.formatted("set", "x") + ",";
+        reads.forEach((ops, needs) ->
+                writes.put(
+                        setX + ops,
+                        Stream.concat(Stream.of(needs), Stream.of("key:x:write"))
+                                .toArray(String[]::new)));
+        writes.put(setX + kv.formatted("check-not-exists", "app/a"), needs("key:x:write", KEY));
+        reads.put(kv.formatted("check-not-exists", "app/a"), needs(KEY));
+        for (String verb : List.of("set", "cas", "delete", "delete-cas", "lock", "unlock")) {
+            writes.put(kv.formatted(verb, "app/a"), needs(KEY));
+        }
+        writes.put(kv.formatted("delete-tree", "app/"), needs(TREE));
+        writes.put(kv.formatted("delete-tree", ""), needs("key_prefix::write"));
+        for (String verb : List.of("set", "cas", "delete", "delete-cas")) {
+            writes.put(node.formatted(verb, "'Node':'node1'"), needs(NODE));
+            writes.put(node.formatted(verb, byId), needs(NODE, "node:node2:write"));
+        }
+        for (String verb : List.of("set", "cas")) {
+            serviceWrites()
+                    .forEach((each, needs) -> writes.put(service.formatted(verb, each), needs));
+            checkWrites().forEach((each, needs) -> writes.put(check.formatted(verb, each), needs));
+        }
+        for (String verb : List.of("delete", "delete-cas")) {
+            writes.put(service.formatted(verb, "{'ID':'web','Service':'db'}"), needs(NODE_OR_WEB));
+            writes.put(
+                    check.formatted(verb, "'CheckID':'web-check','ServiceID':'db'"),
+                    needs(NODE_OR_WEB));
+            writes.put(
+                    check.formatted(verb, "'CheckID':'node-check','ServiceID':'web'"), needs(NODE));
+        }
+        writes.put(
+                String.join(
+                        ",",
+                        kv.formatted("set", "app/a"),
+                        kv.formatted("set", "app/b"),
+                        node.formatted("set", "'Node':'node1'"),
+                        service.formatted("set", "{'Service':'web'}"),
+                        check.formatted("set", "'CheckID':'new','ServiceID':'db'")),
+                needs(KEY, "key:app/b:write", NODE, WEB, DB));
+
+        String read = TxnEndpoint.READ.name();
+        String apply = TxnEndpoint.APPLY.name();
+        reads.forEach((ops, needs) ->
+                all.add(reads(read, json("{'Ops':[%s]}", ops), "", List.of(needs))));
+        writes.forEach(
+                (ops, needs) -> all.add(writes(apply, "", json("{'Ops':[%s]}", ops), needs)));
+        for (String key : List.of("app/a", "app/b")) {
+            String need = "key:" + key + ":read";
+            for (String op :
+                    List.of(
+                            kv.formatted("get", key),
+                            kv.formatted("get-or-empty", key),
+                            kv.formatted("get-tree", "app/"))) {
+                all.add(reads(read, json("{'Ops':[%s]}", op), key, List.of(need)));
+                String withWrite = json("{'Ops':[%s]}", setX + op);
+                all.add(writes(apply, "", withWrite, "key:x:write", need).showing(key));
+            }
+        }
+    }
+
+    private void addPreparedQueries(List<Case> all) {
+        List<String> read = List.of("query:find:read," + ACL);
+        Map.of("GET /v1/query", "", "GET /v1/query/", query, "GET /v1/query/*/explain", "find")
+                .forEach((route, name) -> all.add(reads(route, name, "\"find\"", read)));
+        Map.of("GET /v1/query", "", "GET /v1/query/", template, "GET /v1/query/*/explain", "t-x")
+                .forEach((route, name) -> {
+                    all.add(
+                            reads(
+                                    route,
+                                    name,
+                                    "name_prefix_match",
+                                    List.of("query:t-:read," + ACL)));
+                    all.add(reads(route, name, "stored-secret", List.of(ACL)));
+                });
+        all.add(reads("GET /v1/query", "", unnamed, List.of(ACL)));
+
+        String service = "'Service':{'Service':'web'}";
+        String sessionOrQuery = SESSION + ",query::write";
+        Map<String, String> definitions =
+                Map.of(
+                        "'Name':'new'",
+                        "query:new:write",
+                        "'Name':'new','Session':'" + session + "'",
+                        "query:new:write",
+                        "'Name':'new-','Template':{'Type':'name_prefix_match'}",
+                        "query_prefix:new-:write",
+                        "'Session':'" + session + "'",
+                        sessionOrQuery);
+        new TreeMap<>(definitions)
+                .forEach((fields, need) -> {
+                    String body = json("{%s,%s}", fields, service);
+                    all.add(writes("POST /v1/query", "", body, need));
+                    all.add(writes("PUT /v1/query/", query, body, QUERY, need));
+                });
+        // This is not a map, because the IDs are empty until the first server has been filled.
+        for (List<String> existing :
+                List.of(
+                        List.of(query, QUERY),
+                        List.of(template, "query_prefix:t-:write"),
+                        List.of(unnamed, sessionOrQuery))) {
+            String id = existing.getFirst();
+            String renamed = json("{'Name':'new',%s}", service);
+            all.add(writes("PUT /v1/query/", id, renamed, existing.getLast(), "query:new:write"));
+            all.add(writes("DELETE /v1/query/", id, "", existing.getLast()));
+        }
+    }
+
+    private static void addAclRoutes(List<Case> all) {
+        String acl = " /v1/acl/";
+        for (String list :
+                List.of("tokens", "policies", "roles", "auth-methods", "binding-rules")) {
+            all.add(reads("GET" + acl + list, "", "", List.of(READ_ACL)));
+        }
+        for (String kind : List.of("token", "policy", "role", "auth-method", "binding-rule")) {
+            all.add(reads("GET" + acl + kind + "/", ID, "", List.of(READ_ACL)));
+            all.add(writes("PUT" + acl + kind, "", "{}", ACL));
+            all.add(writes("PUT" + acl + kind + "/", ID, "{}", ACL));
+            all.add(writes("DELETE" + acl + kind + "/", ID, "", ACL));
+        }
+        all.add(writes("PUT /v1/acl/token", "", "{\"Local\":true}", ACL));
+        all.add(writes("PUT /v1/acl/token/*/clone", ID, "{}", ACL));
+        all.add(writes("PUT /v1/acl/replication", "", "", ACL));
+        all.add(reads("GET /v1/acl/policy/name/", "x", "", List.of(READ_ACL)));
+        all.add(reads("GET /v1/acl/role/name/", "x", "", List.of(READ_ACL)));
+        all.add(reads(AclEndpoint.DENIALS.name(), "", "", List.of(READ_ACL)));
+        all.add(writes("GET /v1/acl/templated-policy/name/", "builtin/dns", "", READ_ACL));
+        all.add(writes("POST /v1/acl/templated-policy/preview/", "builtin/dns", "{}", READ_ACL));
+
+        all.add(reads(AclEndpoint.REPLICATION_SOURCE.name(), "", "", List.of(ACL)));
+        all.add(reads("GET /v1/acl/tokens", "", TOKEN_SECRET, List.of(ACL)));
+        all.add(reads("GET /v1/acl/token/", ID, TOKEN_SECRET, List.of(ACL)));
+        all.add(reads("GET /v1/acl/token/", ID, TOKEN_SECRET, List.of(ACL), "expanded"));
+        all.add(reads("GET /v1/acl/auth-method/", "jwt", "url-password", List.of(ACL)));
+
+        all.add(reads("GET /v1/acl/token/self", "", "", List.of()));
+        all.add(reads(AclEndpoint.GRANT.name(), "", "", List.of()));
+        all.add(writes("POST /v1/internal/acl/authorize", "", "[]"));
+        all.add(writes("POST /v1/acl/login", "", "{\"AuthMethod\":\"x\"}"));
+        for (String route :
+                List.of(
+                        "PUT /v1/acl/bootstrap",
+                        "POST /v1/acl/logout",
+                        "GET /v1/acl/replication",
+                        "GET /v1/acl/templated-policies",
+                        "GET /v1/acl/",
+                        "PUT /v1/acl/",
+                        "POST /v1/acl/",
+                        "DELETE /v1/acl/")) {
+            all.add(writes(route, "", ""));
+        }
     }
 
     @Test
@@ -268,60 +517,74 @@ class PermissionsTest {
         var failures = new ArrayList<String>();
         int count = cases().size();
         for (int i = 0; i < count; i++) {
-            try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-                TokenContext.as(ALL, () -> fill(test));
-                Case testCase = cases().get(i);
-                covered.add(testCase.method());
-                offered.addAll(test.server.handlers().names());
-                check(test, testCase, failures);
+            for (String rules : PermissionProbes.sufficient(cases().get(i).needs())) {
+                // Use a new server each time, because a granted request changes the state.
+                try (var test = filledServer()) {
+                    Case testCase = cases().get(i);
+                    covered.add(testCase.method());
+                    offered.addAll(test.server.handlers().names());
+                    checkDenied(test, testCase, failures);
+                    if (!isGranted(test, testCase, rules)) {
+                        failures.add(testCase + ": denied with " + rules);
+                    }
+                }
             }
         }
         assertThat(failures).isEmpty();
-        // AclEndpointTest covers the routes for tokens, policies and roles.
-        offered.removeIf(method -> method.startsWith("ACL.") || method.contains("/acl/"));
         assertThat(covered).isEqualTo(offered);
+    }
+
+    private TestServer filledServer() {
+        var test =
+                new TestServer(
+                        directory,
+                        AclConfig.enabledWith(DefaultPolicy.DENY),
+                        PermissionsTest::resolve);
+        TokenContext.as(ALL, () -> fill(test) && addSecrets(test));
+        return test;
+    }
+
+    private boolean addSecrets(TestServer test) {
+        String service = "'Service':{'Service':'web'}";
+        template =
+                create(
+                        test,
+                        "POST /v1/query",
+                        json(
+                                "{'Name':'t-','Token':'stored-secret','Template':{'Type':'name_prefix_match'},%s}",
+                                service));
+        unnamed = create(test, "POST /v1/query", json("{'Session':'%s',%s}", session, service));
+        create(
+                test,
+                "PUT /v1/acl/token",
+                json("{'AccessorID':'%s','SecretID':'%s'}", ID, TOKEN_SECRET));
+        create(
+                test,
+                "PUT /v1/acl/auth-method",
+                json(
+                        "{'Name':'jwt','Type':'jwt','Config':{'JWKSURL':'http://u:url-password@127.0.0.1:1/'}}"));
+        return true;
+    }
+
+    /** Sends a write and returns the field {@code ID} of the response. */
+    private static String create(TestServer test, String route, String body) {
+        return test.write(route, "", Json.tree(body.getBytes(UTF_8))).path("ID").asText();
     }
 
     static Authorizer resolve(State state, String rules) {
         return new Authorizer("accessor", CompiledPolicy.of(Rule.parse(rules), false));
     }
 
-    private static void check(TestServer test, Case testCase, List<String> failures) {
-        String what = testCase.method() + " " + testCase.needs();
+    private static void checkDenied(TestServer test, Case testCase, List<String> failures) {
         if (!testCase.needs().isEmpty() && isGranted(test, testCase, "")) {
-            failures.add(what + ": granted without a token");
+            failures.add(testCase + ": granted without a token");
         }
-        for (String need : testCase.needs()) {
-            if (isGranted(test, testCase, allBut(need))) {
-                failures.add(what + ": granted without " + need);
-            }
-        }
-        if (!isGranted(test, testCase, String.join("\n", testCase.needs()))) {
-            failures.add(what + ": denied");
-        }
-    }
-
-    /**
-     * Returns rules that grant everything except {@code need}. Deregistration is allowed with
-     * either {@code node:write} or {@code service:write}, so if {@code need} is one of these, the
-     * rules omit both.
-     */
-    private static String allBut(String need) {
-        String resource = need.split("[ _]", 2)[0];
-        String others =
-                ALL.lines()
-                        .filter(rule -> !rule.startsWith(resource))
-                        .filter(rule -> !need.equals(WEB) || !rule.startsWith("node"))
-                        .filter(rule -> !need.equals(NODE) || !rule.startsWith("service"))
-                        // Omit acl:write when testing a query permission, because acl:write also
-                        // allows reading all prepared queries.
-                        .filter(rule -> !resource.equals("query") || !rule.startsWith("acl"))
-                        .collect(Collectors.joining("\n"));
-        return need.contains("{")
-                ? others
-                        + "\n%s_prefix \"\" { policy = \"write\" }\n".formatted(resource)
-                        + need.replaceAll("\"(read|write)\" }", "\"deny\" }")
-                : others;
+        PermissionProbes.insufficient(testCase.needs())
+                .forEach((restriction, rules) -> {
+                    if (isGranted(test, testCase, rules)) {
+                        failures.add(testCase + ": granted despite " + restriction);
+                    }
+                });
     }
 
     private static boolean isGranted(TestServer test, Case testCase, String rules) {
@@ -339,7 +602,7 @@ class PermissionsTest {
     private boolean fill(TestServer test) {
         test.register(
                 """
-                {"ID": "%s", "Node": "node1", "Address": "127.0.0.1",
+                {"ID": "%s", "Node": "node1", "Address": "127.0.0.1", "NodeMeta": {"rack": "a"},
                  "Service": {"Service": "web"},
                  "Checks": [{"CheckID": "web-check", "ServiceID": "web", "Status": "passing"},
                             {"CheckID": "node-check", "Status": "passing"}]}
@@ -349,12 +612,11 @@ class PermissionsTest {
                 """
                 {"Node": "node1", "SkipNodeUpdate": true, "Service": {"Service": "db"}}
                 """);
+        test.register(json("{'Node':'bystander','Address':'x','Service':{'Service':'cache'}}"));
         test.put("app/a", "1");
+        test.put("app/b", "2");
         session = test.createSession(session());
-        String find = "{\"Name\":\"find\",\"Service\":{\"Service\":\"web\"}}";
-        ServerRequest create = ServerRequest.of(QueryEndpoint.CREATE);
-        String created = TestServer.write(test.server, create.withBody(find.getBytes(UTF_8)));
-        query = Json.tree(created.getBytes(UTF_8)).path("ID").asText();
+        query = create(test, "POST /v1/query", json("{'Name':'find','Service':{'Service':'web'}}"));
         return true;
     }
 
@@ -514,14 +776,32 @@ class PermissionsTest {
         var config = new AclConfig(true, DefaultPolicy.DENY, "", false, true);
         try (var test = new TestServer(directory, config, PermissionsTest::resolve)) {
             TokenContext.as(ALL, () -> test.put("app/a", "1"));
-            Case keys = reads("GET /v1/kv/", "app/", "app/a", List.of(), "keys");
-            String read = "key_prefix \"app/\" { policy = \"read\" }";
-            assertThat(isGranted(test, keys, read)).isFalse();
-            assertThat(isGranted(test, keys, read.replace("read", "list"))).isTrue();
-            String get = "{\"Ops\":[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"app/\"}}]}";
-            Case tree = reads(TxnEndpoint.READ.name(), get, "app/a", List.of());
-            assertThat(isGranted(test, tree, read)).isFalse();
-            assertThat(isGranted(test, tree, read.replace("read", "list"))).isTrue();
+            List<String> needs = List.of("key:app/:list", READ_KEY);
+            String tree = json("{'Ops':[{'KV':{'Verb':'get-tree','Key':'app/'}}]}");
+            String withWrite = tree.replace("]", json(",{'KV':{'Verb':'set','Key':'x'}}]"));
+            String writeX = rule("key", "x", "write");
+            var failures = new ArrayList<String>();
+            for (Case testCase :
+                    List.of(
+                            reads("GET /v1/kv/", "app/", "app/a", needs, "keys"),
+                            reads("GET /v1/kv/", "app/", "app/a", needs, "recurse"),
+                            reads(TxnEndpoint.READ.name(), tree, "app/a", needs),
+                            writes(
+                                            TxnEndpoint.APPLY.name(),
+                                            "",
+                                            withWrite,
+                                            needs.toArray(String[]::new))
+                                    .showing("app/a"))) {
+                checkDenied(test, testCase, failures);
+                assertThat(
+                                isGranted(
+                                        test,
+                                        testCase,
+                                        PermissionProbes.sufficient(needs).getFirst() + writeX))
+                        .as("%s", testCase)
+                        .isTrue();
+            }
+            assertThat(failures).isEmpty();
         }
     }
 
@@ -548,47 +828,6 @@ class PermissionsTest {
             Case tokens = reads("GET /v1/acl/tokens", "", "", List.of());
             assertThat(isGranted(test, tokens, "")).isFalse();
             assertThat(isGranted(test, writes("PUT /v1/acl/token", "", "{}"), "")).isFalse();
-        }
-    }
-
-    @Test
-    void sessionPermissionSufficesOnlyForQueryWithoutName() {
-        try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            TokenContext.as(ALL, () -> fill(test));
-            String body = "{\"Name\":\"%s\",\"Session\":\"%s\",\"Service\":{\"Service\":\"web\"}}";
-            String ownsSession = rule("session", "node1", "write");
-            Case unnamed = writes("POST /v1/query", "", body.formatted("", session));
-            Case named = writes("POST /v1/query", "", body.formatted("other", session));
-
-            assertThat(isGranted(test, unnamed, "")).isFalse();
-            assertThat(isGranted(test, unnamed, rule("session", "node2", "write"))).isFalse();
-            assertThat(isGranted(test, named, ownsSession)).isFalse();
-            String created = TokenContext.as(ownsSession, () -> unnamed.send().apply(test));
-            Case delete =
-                    writes(
-                            "DELETE /v1/query/",
-                            Json.tree(created.getBytes(UTF_8)).path("ID").asText(),
-                            "");
-            assertThat(isGranted(test, delete, "")).isFalse();
-            assertThat(isGranted(test, delete, ownsSession)).isTrue();
-
-            String replaceNamed = body.formatted("", session);
-            assertThat(isGranted(test, writes("PUT /v1/query/", query, replaceNamed), ownsSession))
-                    .isFalse();
-        }
-    }
-
-    @Test
-    void aclWriteShowsNamedQueries() {
-        try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            TokenContext.as(ALL, () -> fill(test));
-            for (Case read :
-                    List.of(
-                            reads("GET /v1/query", "", "find", List.of()),
-                            reads("GET /v1/query/", query, "find", List.of()))) {
-                assertThat(isGranted(test, read, "acl = \"read\"")).isFalse();
-                assertThat(isGranted(test, read, "acl = \"write\"")).isTrue();
-            }
         }
     }
 }

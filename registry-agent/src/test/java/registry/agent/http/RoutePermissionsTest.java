@@ -25,8 +25,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -48,12 +46,11 @@ import registry.rpc.ServerRequest;
 import registry.server.Server;
 import registry.server.acl.AclEndpoint;
 import registry.server.config.AclConfig;
+import registry.testsupport.PermissionProbes;
 
 /**
  * Tests the ACL requirements of every route against a real server with a default-deny policy. Each
- * route must accept a token that has exactly the required permissions. A route that requires
- * permissions is also called without a token, and with tokens that each lack one of those
- * permissions.
+ * request is sent without a token, and with the policies of {@link PermissionProbes}.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RoutePermissionsTest {
@@ -91,11 +88,13 @@ class RoutePermissionsTest {
             GET|/v1/catalog/node-services/|/v1/catalog/node-services/node1|"web"|node:node1:read service:web:read|
             PUT|/v1/catalog/register|/v1/catalog/register|-|node:node2:write service:new:write|{"Node":"node2","Address":"x","Service":{"Service":"new"}}
             PUT|/v1/catalog/deregister|/v1/catalog/deregister|-|node:node1:write|{"Node":"node1"}
+            PUT|/v1/catalog/deregister|/v1/catalog/deregister|-|node:node1:write,service:web:write|{"Node":"node1","ServiceID":"web"}
             GET|/v1/health/node/|/v1/health/node/node1|web-check|node:node1:read service:web:read|
             GET|/v1/health/checks/|/v1/health/checks/web|web-check|node:node1:read service:web:read|
             GET|/v1/health/state/|/v1/health/state/any|web-check|node:node1:read service:web:read|
             GET|/v1/health/service/|/v1/health/service/web|web-check|node:node1:read service:web:read|
             GET|/v1/health/service/|/v1/health/service/web?filter=Service.Port==80|web-check|node:node1:read service:web:read|
+            GET|/v1/health/service/|/v1/health/service/web?cached|web-check|node:node1:read service:web:read|
             GET|/v1/health/history|/v1/health/history|"web"|node:node1:read service:web:read|
             PUT|/v1/health/dismiss/|/v1/health/dismiss/node:x|-|operator::write|
             GET|/v1/health/summary|/v1/health/summary?service=web|"web"|node:node1:read service:web:read|
@@ -115,17 +114,19 @@ class RoutePermissionsTest {
             DELETE|/v1/kv/|/v1/kv/app/?recurse|-|key_prefix:app/:write|
             PUT|/v1/txn|/v1/txn|-|key:app/a:write|[{"KV":{"Verb":"set","Key":"app/a","Value":"MQ=="}}]
             PUT|/v1/txn|/v1/txn|"app/a"|key:app/a:read|[{"KV":{"Verb":"get","Key":"app/a"}}]
+            PUT|/v1/txn|/v1/txn|-|key_prefix:app/:write|[{"KV":{"Verb":"delete-tree","Key":"app/"}}]
+            PUT|/v1/txn|/v1/txn|-|key:a:write key:b:write service:web:write|[{"KV":{"Verb":"set","Key":"a"}},{"KV":{"Verb":"set","Key":"b"}},{"Service":{"Verb":"set","Node":"node1","Service":{"Service":"web","Port":80}}}]
             PUT|/v1/session/create|/v1/session/create|-|session:node1:write|{"Node":"node1","Checks":[]}
             PUT|/v1/session/renew/|/v1/session/renew/{session}|-|session:node1:write|
             PUT|/v1/session/destroy/|/v1/session/destroy/{session}|-|session:node1:write|
             GET|/v1/session/info/|/v1/session/info/{session}|node1|session:node1:read|
             GET|/v1/session/node/|/v1/session/node/node1|node1|session:node1:read|
             GET|/v1/session/list|/v1/session/list|node1|session:node1:read|
-            GET|/v1/query|/v1/query|find|query:find:read|
+            GET|/v1/query|/v1/query|find|query:find:read,acl::write|
             POST|/v1/query|/v1/query|-|query:second:write|{"Name":"second","Service":{"Service":"web"}}
-            GET|/v1/query/|/v1/query/{query}|-|query:find:read|
+            GET|/v1/query/|/v1/query/{query}|-|query:find:read,acl::write|
             PUT|/v1/query/|/v1/query/{query}|-|query:find:write|{"Name":"find","Service":{"Service":"web"}}
-            GET|/v1/query/*/explain|/v1/query/find/explain|-|query:find:read|
+            GET|/v1/query/*/explain|/v1/query/find/explain|-|query:find:read,acl::write|
             GET|/v1/query/*/execute|/v1/query/find/execute|web-check|node:node1:read service:web:read|
             DELETE|/v1/query/|/v1/query/{query}|-|query:find:write|
             GET|/v1/snapshot|/v1/snapshot|-|acl::write|
@@ -135,6 +136,7 @@ class RoutePermissionsTest {
             PUT|/v1/acl/replication|/v1/acl/replication|-|acl::write|
             GET|/v1/acl/token/self|/v1/acl/token/self|-||
             GET|/v1/acl/tokens|/v1/acl/tokens|-|acl::read|
+            GET|/v1/acl/tokens|/v1/acl/tokens|"root"|acl::write|
             PUT|/v1/acl/token|/v1/acl/token|-|acl::write|{}
             GET|/v1/acl/token/|/v1/acl/token/{none}|-|acl::read|
             PUT|/v1/acl/token/|/v1/acl/token/{none}|-|acl::write|{}
@@ -176,26 +178,46 @@ class RoutePermissionsTest {
             GET|/v1/agent/self|/v1/agent/self|-|agent:n1:read|
             GET|/v1/agent/version|/v1/agent/version|-||
             GET|/v1/agent/metrics|/v1/agent/metrics|-|agent:n1:read|
+            GET|/v1/agent/metrics|/v1/agent/metrics?format=prometheus|-|agent:n1:read|
             GET|/v1/agent/host|/v1/agent/host|-|operator::read|
             GET|/v1/agent/monitor|/v1/agent/monitor?loglevel=none|-|agent:n1:read|
             GET|/v1/agent/members|/v1/agent/members|n1|node:n1:read|
+            GET|/v1/agent/members|/v1/agent/members?wan=1|n1|node:n1:read|
             PUT|/v1/agent/join/|/v1/agent/join/x|-|agent:n1:write|
             PUT|/v1/agent/leave|/v1/agent/leave|-|agent:n1:write|
             PUT|/v1/agent/reload|/v1/agent/reload|-|agent:n1:write|
             PUT|/v1/agent/force-leave/|/v1/agent/force-leave/x|-|operator::write|
+            PUT|/v1/agent/force-leave/|/v1/agent/force-leave/n1|-|operator::write|
             PUT|/v1/agent/token/|/v1/agent/token/replication|-|agent:n1:write|{"Token":""}
             PUT|/v1/agent/maintenance|/v1/agent/maintenance?enable=false|-|node:n1:write|
+            PUT|/v1/agent/maintenance|/v1/agent/maintenance?enable=true|-|node:n1:write|
             GET|/v1/agent/services|/v1/agent/services|api|service:api:read|
             GET|/v1/agent/service/|/v1/agent/service/api|-|service:api:read|
+            GET|/v1/agent/service/|/v1/agent/service/api?hash=outdated|-|service:api:read|
+            GET|/v1/agent/service/|/v1/agent/service/second|-|service:db:read|
+            GET|/v1/agent/services|/v1/agent/services|second|service:db:read|
+            GET|/v1/agent/health/service/id/|/v1/agent/health/service/id/second?format=text|-|service:db:read|
             GET|/v1/agent/health/service/id/|/v1/agent/health/service/id/api|-|service:api:read|
             GET|/v1/agent/health/service/name/|/v1/agent/health/service/name/api|-|service:api:read|
             PUT|/v1/agent/service/register|/v1/agent/service/register|-|service:api:write service:api2:write|{"ID":"api","Name":"api2"}
+            PUT|/v1/agent/service/register|/v1/agent/service/register|-|service:new:write|{"ID":"x","Name":"new"}
+            PUT|/v1/agent/service/register|/v1/agent/service/register|-|service:new:write service:consul:write|{"ID":"Consul","Name":"new"}
+            PUT|/v1/agent/service/register|/v1/agent/service/register|-|service:new:write service:db:write|{"Name":"new","Kind":"connect-proxy","Proxy":{"DestinationServiceName":"db"}}
+            PUT|/v1/agent/service/register|/v1/agent/service/register|-|service:db:write node:n1:write|{"ID":"second","Name":"db","Checks":[{"CheckID":"e","TTL":"1h"},{"CheckID":"taken","TTL":"1h"}]}
+            PUT|/v1/agent/service/maintenance/|/v1/agent/service/maintenance/second?enable=true|-|service:db:write|
+            PUT|/v1/agent/service/deregister/|/v1/agent/service/deregister/second|-|service:db:write|
             PUT|/v1/agent/service/maintenance/|/v1/agent/service/maintenance/api?enable=false|-|service:api:write|
             PUT|/v1/agent/service/deregister/|/v1/agent/service/deregister/api|-|service:api:write|
             GET|/v1/agent/checks|/v1/agent/checks|service:api|service:api:read|
             GET|/v1/agent/checks|/v1/agent/checks|own|node:n1:read|
             PUT|/v1/agent/check/register|/v1/agent/check/register|-|node:n1:write|{"Name":"c","TTL":"1h"}
             PUT|/v1/agent/check/register|/v1/agent/check/register|-|service:api:write|{"Name":"d","ServiceID":"api","TTL":"1h"}
+            PUT|/v1/agent/check/register|/v1/agent/check/register|-|service:api:write node:n1:write|{"Name":"taken","ServiceID":"api","TTL":"1h"}
+            PUT|/v1/agent/check/pass/|/v1/agent/check/pass/own|-|node:n1:write|
+            PUT|/v1/agent/check/warn/|/v1/agent/check/warn/service:api|-|service:api:write|
+            PUT|/v1/agent/check/fail/|/v1/agent/check/fail/own|-|node:n1:write|
+            PUT|/v1/agent/check/update/|/v1/agent/check/update/own|-|node:n1:write|{"Status":"passing"}
+            PUT|/v1/agent/check/run/|/v1/agent/check/run/own|-|node:n1:write|
             PUT|/v1/agent/check/pass/|/v1/agent/check/pass/service:api|-|service:api:write|
             PUT|/v1/agent/check/warn/|/v1/agent/check/warn/own|-|node:n1:write|
             PUT|/v1/agent/check/fail/|/v1/agent/check/fail/service:api|-|service:api:write|
@@ -206,7 +228,8 @@ class RoutePermissionsTest {
             PUT|/v1/agent/check/deregister/|/v1/agent/check/deregister/OWN|-|node:n1:write|
             PUT|/v1/agent/check/deregister/|/v1/agent/check/deregister/service:api|-|service:api:write|
             PUT|/v1/event/fire/|/v1/event/fire/deploy|-|event:deploy:write|
-            GET|/v1/event/list|/v1/event/list|-||
+            GET|/v1/event/list|/v1/event/list|deploy|event:deploy:read|
+            GET|/v1/event/list|/v1/event/list?name=deploy|deploy|event:deploy:read|
             GET|/v1/peerings|/v1/peerings|-||
             GET|/v1/config/|/v1/config/x|-||
             PUT|/v1/config|/v1/config|-||{}
@@ -237,7 +260,7 @@ class RoutePermissionsTest {
 
         @Override
         public String toString() {
-            return method + " " + target;
+            return method + " " + target + " " + new String(body, UTF_8);
         }
     }
 
@@ -375,36 +398,7 @@ class RoutePermissionsTest {
     }
 
     private static String rule(String need) {
-        String[] parts = need.split(":");
-        return parts[1].isEmpty()
-                ? "%s = \"%s\"\n".formatted(parts[0], parts[2])
-                : "%s \"%s\" { policy = \"%s\" }\n".formatted(parts[0], parts[1], parts[2]);
-    }
-
-    /**
-     * Returns rules that withhold the given permission and any permission that could substitute for
-     * it, but grant write access to most other resources.
-     */
-    private static String allBut(String need) {
-        String resource = need.split("[:_]")[0];
-        String named =
-                Stream.of("agent", "event", "key", "node", "query", "service", "session")
-                        // When a write permission is under test, also withhold service:write.
-                        // Otherwise it would allow a deregistration even without node:write.
-                        .filter(each -> !need.endsWith("write") || !each.equals("service"))
-                        .map(each -> each + "_prefix \"\" { policy = \"write\" }\n")
-                        .collect(Collectors.joining());
-        String others =
-                Stream.of("acl", "keyring", "operator")
-                        .filter(each -> !each.equals(resource))
-                        // When a query permission is under test, also withhold acl:write, because
-                        // it grants access to all prepared queries.
-                        .filter(each -> !each.equals("acl") || !resource.equals("query"))
-                        .map(each -> each + " = \"write\"\n")
-                        .collect(Collectors.joining());
-        return need.contains("::")
-                ? named + others
-                : named + others + rule(need.replaceAll(":(read|write)$", ":deny"));
+        return PermissionProbes.sufficient(List.of(need)).getFirst();
     }
 
     private void populate() throws IOException {
@@ -429,10 +423,14 @@ class RoutePermissionsTest {
                 "PUT",
                 "/v1/agent/service/register",
                 "{\"Name\":\"api\",\"Check\":{\"TTL\":\"1h\"}}");
-        sendAsRoot(
-                "PUT",
-                "/v1/agent/check/register",
-                "{\"ID\":\"own\",\"Name\":\"own\",\"TTL\":\"1h\"}");
+        sendAsRoot("PUT", "/v1/agent/service/register", "{\"ID\":\"second\",\"Name\":\"db\"}");
+        // A service's check with the ID "taken" is renamed, and then replaces a check of the node.
+        for (String id : List.of("own", "taken", "taken@api", "taken@second")) {
+            sendAsRoot(
+                    "PUT",
+                    "/v1/agent/check/register",
+                    "{\"Name\":\"%s\",\"TTL\":\"1h\"}".formatted(id));
+        }
     }
 
     private boolean isGranted(Case testCase, String secret) throws IOException {
@@ -465,27 +463,28 @@ class RoutePermissionsTest {
         assertThat(covered).isEqualTo(served);
 
         populate();
+        sendAsRoot("PUT", "/v1/event/fire/other", "");
+        sendAsRoot("PUT", "/v1/event/fire/deploy", "");
         var failures = new ArrayList<String>();
         for (Case each : cases) {
             if (!each.needs().isEmpty() && isGranted(each, "")) {
                 failures.add(each + ": granted without a token");
             }
-            for (String need : each.needs()) {
-                if (isGranted(each, token(allBut(need)))) {
-                    failures.add(each + ": granted without " + need);
+            for (var policy : PermissionProbes.insufficient(each.needs()).entrySet()) {
+                if (isGranted(each, token(policy.getValue()))) {
+                    failures.add(each + ": granted despite " + policy.getKey());
                 }
             }
         }
         for (Case each : cases) {
-            String rules =
-                    each.needs().stream()
-                            .map(RoutePermissionsTest::rule)
-                            .collect(Collectors.joining());
-            if (!isGranted(each, token(rules))) {
-                failures.add(each + ": denied with " + each.needs());
-            }
-            if (each.method().equals("DELETE") || each.target().matches(".*(register|destroy).*")) {
-                populate();
+            for (String rules : PermissionProbes.sufficient(each.needs())) {
+                if (!isGranted(each, token(rules))) {
+                    failures.add(each + ": denied with " + rules);
+                }
+                if (each.method().equals("DELETE")
+                        || each.target().matches(".*(register|destroy|txn).*")) {
+                    populate();
+                }
             }
         }
         assertThat(failures).isEmpty();
@@ -516,6 +515,25 @@ class RoutePermissionsTest {
                     .as(request.getKey())
                     .containsPattern("lacks permission 'service:write' on .{1,2}db");
         }
+    }
+
+    @Test
+    void requestForSharedCheckIdChangesOnlyWritableCheck() throws IOException {
+        String service = "{\"Name\":\"%s\",\"Check\":{\"CheckID\":\"shared\",\"TTL\":\"1h\"}}";
+        sendAsRoot("PUT", "/v1/agent/service/register", service.formatted("a"));
+        sendAsRoot("PUT", "/v1/agent/service/register", service.formatted("b"));
+        String secret = token(rule("service:a:read") + rule("service:b:write"));
+
+        send(secret, "PUT", "/v1/agent/check/pass/shared", "");
+        JsonNode checks = sendAsRoot("GET", "/v1/agent/checks", "");
+        assertThat(checks.at("/shared/Status").asText()).isEqualTo("critical");
+        assertThat(checks.at("/shared@b/Status").asText()).isEqualTo("passing");
+
+        send(secret, "PUT", "/v1/agent/check/deregister/shared", "");
+        assertThat(sendAsRoot("GET", "/v1/agent/checks", "").fieldNames())
+                .toIterable()
+                .contains("shared")
+                .doesNotContain("shared@b");
     }
 
     @Test
