@@ -128,7 +128,7 @@ final class SourceReader {
             String message =
                     e instanceof JsonEOFException ? "unexpected end of JSON input" : describe(e);
             throw new ConfigException(
-                    "failed to parse %s: %s%s".formatted(name, message, position(e)));
+                    "failed to parse %s: %s%s".formatted(name, message, position(e, text)));
         } catch (IOException e) {
             throw new ConfigException("failed to parse %s: %s".formatted(name, e.getMessage()));
         }
@@ -142,7 +142,11 @@ final class SourceReader {
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }
 
-    private static String position(JsonProcessingException e) {
+    private static String position(JsonProcessingException e, byte[] text) {
+        boolean isMultiline = new String(text, StandardCharsets.UTF_8).strip().indexOf('\n') >= 0;
+        if (e instanceof JsonEOFException && !isMultiline) {
+            return ""; // Keep Consul's message, which already names the place.
+        }
         var location = e.getLocation();
         return location != null
                 ? " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr())

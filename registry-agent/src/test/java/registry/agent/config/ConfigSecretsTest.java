@@ -104,4 +104,12 @@ class ConfigSecretsTest {
         assertThat(new Sources(directory).file("a.hcl", hcl).loadError())
                 .isEqualTo("key_file: found PEM data, expected a path");
     }
+
+    @Test
+    void syntaxErrorNamesThePlaceOfTheOmittedValue() {
+        assertThat(new Sources(directory).file("a.json", "{\"encrypt\": pw4711}").loadError())
+                .contains("a.json: found a word, expected a value", "(line 1, column ");
+        assertThat(new Sources(directory).file("a.json", "{\"encrypt\":\n").loadError())
+                .isEqualTo("failed to parse a.json: unexpected end of JSON input");
+    }
 }
