@@ -1,5 +1,6 @@
 package registry.consul;
 
+import static java.util.Comparator.comparingInt;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.consul.ConsulServer.ROOT;
@@ -53,6 +54,9 @@ class PolicyComparisonTest {
     @TempDir private Path dir;
 
     private final List<String> differences = new ArrayList<>();
+
+    /** The differences in which a token has a permission that it lacks in Consul. */
+    private final List<String> excessGrants = new ArrayList<>();
 
     private record Policy(String name, String rules) {
         Map<String, String> body() {
@@ -108,13 +112,21 @@ class PolicyComparisonTest {
             for (Token token : tokens(new Random(seed), count)) {
                 compareThroughApi(consul, registry, token, expected);
             }
+            assertNoDifferences(seed);
             assertThat(expected).hasSizeGreaterThan(count / 2);
             expected.addAll(createLegacyTokens(consul, expected));
             compareAfterImport(consul, registry, expected);
+            assertNoDifferences(seed);
         }
-        assertThat(differences.stream().limit(10))
-                .as("the first of %d differences with seed %d", differences.size(), seed)
-                .isEmpty();
+    }
+
+    /** Reports excess grants first, and only the shortest examples. */
+    private void assertNoDifferences(long seed) {
+        for (List<String> found : List.of(excessGrants, differences)) {
+            assertThat(found.stream().sorted(comparingInt(String::length)).limit(10))
+                    .as("%d differences with seed %d", found.size(), seed)
+                    .isEmpty();
+        }
     }
 
     private static List<Token> tokens(Random random, int count) {
@@ -227,7 +239,8 @@ class PolicyComparisonTest {
             boolean consulAllows = expected.decisions().get(i).get("Allow").asBoolean();
             boolean mayDeny = token.mayBeStricter().test(PROBES.get(i).get("Resource"));
             if (allows != consulAllows && (allows || !mayDeny)) {
-                differences.add("%s: %s differs for %s".formatted(route, actual.get(i), token));
+                List<String> found = allows ? excessGrants : differences;
+                found.add("%s: %s differs for %s".formatted(route, actual.get(i), token));
                 return;
             }
         }
