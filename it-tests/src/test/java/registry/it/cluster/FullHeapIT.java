@@ -63,7 +63,7 @@ final class FullHeapIT {
             }
             assertThat(error)
                     .contains("not enough heap memory on server \"s2\"")
-                    .contains("set REGISTRY_HEAP=192m on that server");
+                    .contains("add memory, or raise REGISTRY_HEAP if memory is free");
             assertThat(acceptedKeys).hasSizeGreaterThan(20);
 
             // Check updates must still be accepted, so that a dead service does not stay passing.
@@ -76,7 +76,7 @@ final class FullHeapIT {
             cluster.servers().forEach(Node::spawn);
             smallHeapServer.agent().awaitExit(TIMEOUT);
             assertThat(smallHeapServer.agent().log())
-                    .contains("the replicated state does not fit in the heap: set REGISTRY_HEAP=");
+                    .contains("the replicated state does not fit in the heap: add memory");
             smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             smallHeapServer.restart();
             // A server that is still starting refuses the connection or responds without JSON.
@@ -110,7 +110,7 @@ final class FullHeapIT {
                         agent.client().put("/v1/agent/service/register", service, TIMEOUT);
                 if (!response.isOk()) {
                     assertThat(response.text())
-                            .contains("not enough heap memory", "REGISTRY_HEAP=");
+                            .contains("not enough heap memory", "raise REGISTRY_HEAP");
                     break;
                 }
                 accepted.add("s" + accepted.size());

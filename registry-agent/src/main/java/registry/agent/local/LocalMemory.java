@@ -107,8 +107,8 @@ final class LocalMemory {
                         || HeapMonitor.ofProcess().checkNearlyFull(0))) {
             throw ApiException.rejected(
                     "cannot register more services or checks: not enough heap memory; deregister "
-                            + "unused ones, or restart the agent with %s",
-                    HeapMonitor.setting(2 * HeapMonitor.ofProcess().max()));
+                            + "unused ones, %s",
+                    HeapMonitor.ADVICE);
         }
     }
 

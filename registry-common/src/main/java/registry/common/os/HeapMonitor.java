@@ -33,6 +33,12 @@ public final class HeapMonitor {
      */
     public static final int PAUSE_FACTOR = 50;
 
+    /**
+     * The advice for a heap that is too small. It names no size, because the heap defaults to half
+     * of the memory, and a much larger one would leave too little for the rest of the process.
+     */
+    public static final String ADVICE = "add memory, or raise REGISTRY_HEAP if memory is free";
+
     /** The part of the heap that the collector needs for new objects and for copying. */
     private static final long RESERVE_BYTES = 24 << 20;
 
@@ -173,16 +179,11 @@ public final class HeapMonitor {
         live = 0;
     }
 
-    /** Returns the {@link #setting} of a heap whose {@link #max()} is at least the given size. */
-    public static String settingWithCapacity(long bytes) {
-        return setting(bytes + RESERVE_BYTES);
-    }
-
     /**
-     * Returns a {@code REGISTRY_HEAP} setting, such as {@code REGISTRY_HEAP=128m}. Its value is the
-     * smallest multiple of 64 MB that is greater than the given size.
+     * Returns a setting, such as {@code REGISTRY_HEAP=128m}, with which {@link #max()} exceeds the
+     * given size. Its value is a multiple of 64 MB.
      */
-    public static String setting(long bytes) {
-        return "REGISTRY_HEAP=" + ((bytes >> 26) + 1) * 64 + "m";
+    public static String settingWithCapacity(long bytes) {
+        return "REGISTRY_HEAP=" + (((bytes + RESERVE_BYTES) >> 26) + 1) * 64 + "m";
     }
 }

@@ -89,7 +89,7 @@ class HeapMonitorTest {
 
     @Test
     void suggestedSettingIsRoundedUpToMultipleOf64Megabytes() {
-        assertThat(HeapMonitor.setting(488L << 20)).isEqualTo("REGISTRY_HEAP=512m");
-        assertThat(HeapMonitor.setting(489L << 20)).isEqualTo("REGISTRY_HEAP=512m");
+        assertThat(HeapMonitor.settingWithCapacity(487L << 20)).isEqualTo("REGISTRY_HEAP=512m");
+        assertThat(HeapMonitor.settingWithCapacity(489L << 20)).isEqualTo("REGISTRY_HEAP=576m");
     }
 }

@@ -29,7 +29,6 @@ import registry.common.identity.ServerStatus.Phase;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.IpAddresses;
 import registry.common.os.DiskIo;
-import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.common.util.LruMap;
@@ -72,7 +71,6 @@ final class ClusterDriver implements AutoCloseable {
     private final ServerStatusPoller poller;
     private final Loop loop = new Loop("cluster", CLOCK, _ -> step());
     private final VoterManager voters = new VoterManager(this::view, loop::wake, CLOCK);
-    private final HeapMonitor heap = HeapMonitor.ofProcess();
     private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
@@ -98,7 +96,6 @@ final class ClusterDriver implements AutoCloseable {
     private SortedMap<String, String> published = new TreeMap<>();
     private long gossipStartNanos = CLOCK.nanos();
     private boolean isDiscoveryFinished;
-    private int heapTenths;
 
     /** Performs the actions that need no other server, and starts the loop. */
     ClusterDriver(
@@ -362,11 +359,6 @@ final class ClusterDriver implements AutoCloseable {
             notes.setHasPeers(!isAlone);
             updateHeaps(current, state);
         }
-        int used = heap.percent();
-        if (used >= 50 && used / 10 > heapTenths) {
-            log.warn("heap usage is high: used={}% max={}MiB", used, heap.max() >> 20);
-        }
-        heapTenths = used / 10;
     }
 
     /** Updates the heaps of the Raft peers. A peer that does not respond keeps its last report. */

@@ -209,9 +209,8 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         Usage heap = usages(localBytes).stream().min(MOST_RESTRICTIVE).orElse(null);
         if (heap != null && exceedsLimit(op, heap)) {
             throw ApiException.rejected(
-                    "not enough heap memory on server \"%s\": delete data, or set %s on that "
-                            + "server and restart it",
-                    heap.node(), HeapMonitor.setting(2 * heap.maxBytes()));
+                    "not enough heap memory on server \"%s\": delete data, %s",
+                    heap.node(), HeapMonitor.ADVICE);
         }
     }
 

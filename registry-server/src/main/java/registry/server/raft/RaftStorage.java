@@ -320,10 +320,7 @@ public final class RaftStorage {
      * to the operator.
      */
     public void halt(String reason, Throwable cause) {
-        String advice =
-                cause instanceof OutOfMemoryError
-                        ? ": set " + HeapMonitor.setting(2 * HeapMonitor.ofProcess().max())
-                        : "";
+        String advice = cause instanceof OutOfMemoryError ? ": " + HeapMonitor.ADVICE : "";
         System.err.println("==> stopping server immediately: " + reason + ": " + cause + advice);
         log.error("stopping server immediately: reason=\"{}\"", reason, cause);
         store.stop(4);

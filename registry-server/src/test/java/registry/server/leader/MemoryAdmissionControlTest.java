@@ -117,7 +117,7 @@ class MemoryAdmissionControlTest {
     void fullHeapRejectsNewRowsAndAdmitsOtherCommands() {
         live = 31 * MB;
         assertRejected(
-                set("new", 1), "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
+                set("new", 1), "\"n1\": delete data, add memory, or raise REGISTRY_HEAP if");
         assertRejected(service("web2", "passing", ""), "\"n1\"");
         assertRejected(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"), "\"n1\"");
 
@@ -163,7 +163,7 @@ class MemoryAdmissionControlTest {
         limit.propose(set("new", 700_000));
         assertRejected(
                 set("newer", 700_000),
-                "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
+                "\"n1\": delete data, add memory, or raise REGISTRY_HEAP if");
         limit.propose(service("web2", "passing", ""));
         limit.propose(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"));
         // There is no room for another large key, but a client can still delete and rewrite the

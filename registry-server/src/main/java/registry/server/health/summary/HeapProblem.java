@@ -44,11 +44,10 @@ final class HeapProblem {
                                         ? "server " + worst.node()
                                         : "a server whose name is hidden by ACLs",
                                 100 * worst.usedBytes() / worst.maxBytes());
-        long largest = servers.stream().mapToLong(Usage::maxBytes).max().orElseThrow();
         String remedy =
-                "Delete data, or set %s in /etc/default/registry on %s and restart one server at a time"
+                "Delete data, %s. To apply a larger heap on %s, restart one server at a time"
                         .formatted(
-                                HeapMonitor.setting(2 * largest),
+                                HeapMonitor.ADVICE,
                                 names.isEmpty() ? "that server" : HealthMessages.joinNames(names));
         Problem problem =
                 pressure.rejectsNewKeys()

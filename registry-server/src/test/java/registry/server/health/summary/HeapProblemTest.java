@@ -27,7 +27,8 @@ class HeapProblemTest {
 
         assertThat(risk.state()).isEqualTo(State.DEGRADED);
         assertThat(risk.detail()).startsWith("server s3 uses 66% of its heap");
-        assertThat(risk.advice().getFirst().text()).contains("REGISTRY_HEAP=256m", "s1 and s3");
+        assertThat(risk.advice().getFirst().text())
+                .contains("add memory, or raise REGISTRY_HEAP if memory is free", "s1 and s3");
         assertThat(risk.symptoms()).singleElement().matches(symptom -> !symptom.outage());
     }
 
