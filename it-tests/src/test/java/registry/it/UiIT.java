@@ -30,6 +30,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the web UI in Chromium against an agent without ACLs. */
@@ -292,10 +293,32 @@ final class UiIT {
         assertThat(browser.texts("a, button")).isNotEmpty().noneMatch(text -> text.contains("Doc"));
     }
 
+    /** A load balancer could send these requests to another agent than the one of the page. */
+    @ParameterizedTest
+    @CsvSource({
+        "#/nodes/n1, enable maintenance, registry maint -enable",
+        "#/nodes/n1, run check, /v1/agent/check/run/port",
+        "#/services/steady/n1/steady, enable maintenance, registry maint -enable -service="
+    })
+    void onlyShowsCommandsForTheAgentThatServesThePage(String page, String action, String command)
+            throws Exception {
+        agent.put(
+                "/v1/agent/check/register",
+                "{\"Name\": \"port\", \"TCP\": \"127.0.0.1:1\", \"Interval\": \"1h\"}");
+        try {
+            open(page);
+            browser.click("main button", "Show command to " + action);
+            browser.awaitText("dialog", "Run this command on n1");
+            browser.awaitText("dialog code", command);
+            browser.awaitTexts("dialog .actions button", "Close");
+            browser.click("dialog button", "Close");
+        } finally {
+            agent.put("/v1/agent/check/deregister/port", "");
+        }
+    }
+
     @Test
-    void offersMaintenanceOnlyWhereItWorks() throws Exception {
-        open("#/nodes/n1");
-        browser.awaitTexts(".page-header button", "Enable maintenance…");
+    void offersMaintenanceOnlyForNodeWithAgent() throws Exception {
         registerExternal("other", List.of());
         open("#/nodes/other");
         browser.awaitTexts(".page-header button", "Remove node…");

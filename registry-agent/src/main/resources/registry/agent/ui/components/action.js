@@ -14,18 +14,19 @@ import {Name} from './text.js';
  *
  * @param {object} props
  * @param {string} props.label
- * @param {function(string): Promise} props.run makes the change, given the reason
+ * @param {function(string): Promise} [props.run] makes the change, given the reason
  * @param {function(string): string} props.command returns the command, given the reason
  * @param {boolean} [props.destructive]
  * @param {boolean} [props.asksForReason]
  * @param {string} [props.confirmation] text that the user must type to confirm
- * @param {string} [props.node] the node whose agent must make the change. Unless that agent serves
- *     the UI, the button only shows the command to run there, and its label says so.
+ * @param {string} [props.node] replaces `run` if only this node's agent can make the change. The
+ *     button then shows the command to run there. The UI must not send such a request, because a
+ *     load balancer can pass it to any agent, even if this node's agent served the page.
  */
 export function Action(props) {
     const [open, setOpen] = useState(false);
     const close = () => setOpen(false);
-    const isRemote = props.node !== undefined && props.node !== config.node;
+    const isRemote = props.node !== undefined;
     const title = isRemote ? `Show command to ${props.label.toLowerCase()}` : props.label;
     return !config.readOnly && html`
         <button type="button" class=${props.destructive ? 'destructive' : null}

@@ -1,5 +1,5 @@
 // Health checks, and the actions that affect them.
-import {request, url} from '../lib/api.js';
+import {url} from '../lib/api.js';
 import {curlCommand, formatTime, longText, sanitize, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {checkOutput, checkStatus, SERF_HEALTH, SERVERS_SERVICE, urgency} from '../lib/status.js';
@@ -9,7 +9,7 @@ import {Section} from './page.js';
 import {Status} from './status.js';
 import {Age, Name} from './text.js';
 
-/** The address of the local agent in commands that the user runs on another node. */
+/** The address of the local agent in commands that the user runs on a node. */
 export const LOCAL_AGENT = 'http://127.0.0.1:8500';
 
 export function CheckList({checks}) {
@@ -54,7 +54,7 @@ function Check({check}) {
 function RunCheck({check}) {
     const path = url`/v1/agent/check/run/${check.CheckID}`;
     return html`
-        <${Action} label="Run check" node=${check.Node} run=${() => request('PUT', path)}
+        <${Action} label="Run check" node=${check.Node}
             command=${() => curlCommand(LOCAL_AGENT + path, '-X PUT')}>
             Runs <b><${Name} text=${check.Name}/></b> immediately instead of waiting for its
             interval of ${check.Interval}.
@@ -69,9 +69,6 @@ export function MaintenanceAction({node, instanceId, checks}) {
     }
     const checkId = instanceId ? `_service_maintenance:${instanceId}` : '_node_maintenance';
     const enable = !checks.some(check => check.CheckID === checkId);
-    const path =
-        instanceId ? url`/v1/agent/service/maintenance/${instanceId}` : '/v1/agent/maintenance';
-    const run = reason => request('PUT', path + url`?enable=${enable}&reason=${reason}`);
     const command = reason => [
         `registry maint ${enable ? '-enable' : '-disable'}`,
         instanceId && `-service=${shellQuote(instanceId)}`,
@@ -80,7 +77,7 @@ export function MaintenanceAction({node, instanceId, checks}) {
     const target = html`<b><${Name} text=${instanceId ?? `all instances on ${node}`}/></b>`;
     return html`
         <${Action} label=${enable ? 'Enable maintenance' : 'Disable maintenance'} node=${node}
-            asksForReason=${enable} run=${run} command=${command}>
+            asksForReason=${enable} command=${command}>
             ${enable
                 ? html`Removes ${target} from DNS and load balancers.`
                 : html`Returns ${target} to DNS and load balancers if the health checks pass.`}
