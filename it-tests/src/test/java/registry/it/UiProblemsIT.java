@@ -85,6 +85,7 @@ final class UiProblemsIT {
         assertCards("#/", problems);
         assertCards("#/nodes/n1", withSubject(problems, Subject.NODE));
         assertCards("#/haproxy", withSubject(problems, Subject.HAPROXY));
+        assertCards("#/cluster", withSubject(problems, Subject.SERVERS));
         assertCards("#/services/n1", hasOptionalFields ? problems : List.of());
         browser.click("header a", "Nodes");
         for (Problem problem : withSubject(problems, Subject.NODE)) {

@@ -4,8 +4,11 @@ import {capitalize, formatAddress, plural, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {hasNoLeader, healthSummary, query} from '../lib/store.js';
-import {confirmed, serversHealth, serverState, serverStates} from '../lib/summary.js';
+import {
+    confirmed, problemsAbout, serversHealth, serverState, serverStates,
+} from '../lib/summary.js';
 import {ListResult, PageHeader, Pending, Section} from '../components/page.js';
+import {ProblemSection} from '../components/problem.js';
 import {statusColumn, Table} from '../components/table.js';
 import {Age, NodeLink} from '../components/text.js';
 
@@ -21,6 +24,7 @@ export const clusterPage = {
     polls: () => remoteDatacenter ? [AUTOPILOT_STATE] : [AUTOPILOT_STATE, MEMBERS],
     View: ({search}) => html`
         <${PageHeader} title="Cluster" docs="concepts/architecture.md"/>
+        <${ProblemSection} problems=${problemsAbout('servers')}/>
         <${Section} title="Servers"><${Servers} search=${search}/><//>
         ${!remoteDatacenter && html`<${Section} title="Agents"><${Agents} search=${search}/><//>`}`,
 };
