@@ -97,6 +97,28 @@ final class UiProblemsIT {
     }
 
     @Test
+    void claimsThatNoLoadBalancerReportsOnlyAfterLoadingTheReports() {
+        browser.click("header a", "Sessions");
+        browser.awaitText("h1", "Sessions");
+        browser.value(
+                """
+                (otherFetch => {
+                    const released = new Promise(resolve => window.release = resolve);
+                    window.fetch = (url, options) => url.pathname.startsWith('/v1/kv/')
+                        ? released.then(() => otherFetch(url, options))
+                        : otherFetch(url, options);
+                })(fetch)
+                """);
+        browser.click("header a", "Overview");
+        String tile = ".total[href$=haproxy]";
+        browser.awaitText(tile, "Load balancers");
+        assertThat(browser.texts(tile).getFirst()).doesNotContain("None reporting");
+
+        browser.value("release()");
+        browser.awaitText(tile, "None reporting");
+    }
+
+    @Test
     void showsProblemsBeforeTotalsOnlyOnPhone() {
         var problems = List.of(problem(Kind.NODE_CHECK, true));
         replaceSummary(summary(true, problems));

@@ -133,7 +133,11 @@ function Totals({summary}) {
 function LoadBalancers({summary}) {
     const reports = haproxyReports().filter(report => report.running);
     const statuses = [...reports.map(reportStatus), ...problemsAbout('haproxy').map(problemStatus)];
-    const none = summary.Complete ? 'None reporting' : 'Visible to you';
+    const {data, error} = query(HAPROXY_REPORTS);
+    let none = summary.Complete ? 'None reporting' : 'Visible to you';
+    if (data === undefined && error?.status !== 403) {
+        none = error ? 'Reports unavailable' : 'Loading…';
+    }
     return html`
         <${Total} label="Load balancers" href="#/haproxy" value=${summary.Totals.LoadBalancers}
             status=${statuses.length > 0 ? mostUrgent(statuses) : 'unknown'}
