@@ -5,6 +5,7 @@
 
 : "${home:?}"
 jvm_flags=
+user_flags=${REGISTRY_JAVA_OPTS-}
 
 # Sets $jdk_major and $jdk_build from the release file of the JDK in $1. Fails if $1 is not a JDK.
 read_release() {
@@ -143,5 +144,5 @@ exec_java() {
         -Dorg.eclipse.jetty.util.referencesPerCacheLine=16 -Djava.locale.providers=FALLBACK \
         -Dstdout.encoding=UTF-8 -Dstderr.encoding=UTF-8 \
         "-Dregistry.command=${0##*/}" "-Dregistry.files=$files" '-Djdk.serialFilter=!*' "-Djava.security.properties=$home/lib/java.security" "-Djava.library.path=$home/lib/native" \
-        ${REGISTRY_JAVA_OPTS-} -cp "$jar" "$main" "$@"
+        $user_flags -cp "$jar" "$main" "$@"
 }

@@ -139,8 +139,9 @@ final class HostSettingsIT {
                         "starter",
                         // Run the probe once to record the expected settings. Script checks get the
                         // default handling of SIGHUP and SIGINT even if the agent was started under
-                        // nohup, so reset both signals for this run too.
-                        "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT %s %s/wanted\nexec %s \"$@\"\n"
+                        // nohup, so reset both signals for this run too. They do not get the
+                        // agent's JVM options.
+                        "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT -u REGISTRY_JAVA_OPTS %s %s/wanted\nexec %s \"$@\"\n"
                                 .formatted(probe, directory, consul));
         var check =
                 Map.of(
@@ -153,6 +154,7 @@ final class HostSettingsIT {
         try (AgentProcess agent =
                 AgentProcess.agent()
                         .command(wrapper)
+                        .environment("REGISTRY_JAVA_OPTS", "-Xms32m")
                         .with("enable_local_script_checks", true)
                         .with("check", check)
                         .with("log_json", true)

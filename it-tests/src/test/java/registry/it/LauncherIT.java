@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests the {@code bin/registry} shell script: locating the installation and Java, choosing JVM
@@ -169,6 +170,44 @@ class LauncherIT {
         assertThat(run(HOME, german, "agent").out().lines())
                 .contains("LC_ALL=C.UTF-8")
                 .doesNotContain("LANGUAGE=de");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "registry, agent, false",
+        "registry, lock, true",
+        "registry-haproxy, run, false",
+        "registry-haproxy, check, true"
+    })
+    void everyCommandUsesJvmOptionsButDaemonsDoNotPassThemOn(
+            String program, String command, boolean isInherited) throws Exception {
+        List<String> launch = List.of(HOME.resolve("bin/" + program).toString(), command);
+        List<String> seen = start(recordingJava(), launch).out().lines().toList();
+        assertThat(seen).contains("-Dgiven");
+        assertThat(seen.contains("REGISTRY_JAVA_OPTS=-Dgiven")).isEqualTo(isInherited);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"registry", "registry-haproxy"})
+    void reloadOfUnitDoesNotUseJvmOptionsOfDaemon(String program) throws Exception {
+        String reload =
+                Files.readAllLines(HOME.resolve("etc/systemd/" + program + ".service")).stream()
+                        .filter(line -> line.matches("ExecReload=.*/opt/registry/.*"))
+                        .findFirst()
+                        .orElseThrow()
+                        .replace("ExecReload=", "")
+                        .replace("/opt/registry", HOME.toString());
+        assertThat(start(recordingJava(), List.of("sh", "-c", reload)).out())
+                .contains("-cp")
+                .doesNotContain("-Dgiven");
+    }
+
+    /** Returns variables with a JVM option, and a "JVM" that prints its arguments and variables. */
+    private Map<String, String> recordingJava() throws IOException {
+        Path java =
+                Files.writeString(dir.resolve("java"), "#!/bin/sh\nprintf '%s\\n' \"$@\"; env\n");
+        assertThat(java.toFile().setExecutable(true)).isTrue();
+        return Map.of("REGISTRY_JAVA", java.toString(), "REGISTRY_JAVA_OPTS", "-Dgiven");
     }
 
     @Test

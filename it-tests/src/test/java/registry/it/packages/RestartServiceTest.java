@@ -35,7 +35,11 @@ class RestartServiceTest {
 
     @BeforeEach
     void copyScript() throws IOException {
-        Files.copy(SCRIPT, directory.resolve("restart-service"));
+        Path defaults = Files.writeString(directory.resolve("default"), "");
+        Files.writeString(
+                directory.resolve("restart-service"),
+                Files.readString(SCRIPT)
+                        .replaceAll("(-r|\\.) /etc/default/registry", "$1 " + defaults));
         writeStub("sleep", "");
     }
 
@@ -100,6 +104,16 @@ class RestartServiceTest {
                 .contains("the old version is still running")
                 .contains("systemctl restart registry")
                 .doesNotContain("restart registry.service");
+    }
+
+    @Test
+    void passesAddressButNotJvmOptionsOfAgentToCommands() throws Exception {
+        Files.writeString(
+                directory.resolve("default"),
+                "REGISTRY_JAVA_OPTS=-Xms512m\nCONSUL_HTTP_ADDR=host:1\n");
+        String registry = "[ \"$REGISTRY_JAVA_OPTS$CONSUL_HTTP_ADDR\" = host:1 ] || exit\n";
+        assertThat(run("leader n1, 3 servers, 8 services", registry + prints(STATE.formatted(1))).all())
+                .isEqualTo("restart registry.service\n");
     }
 
     @Test
