@@ -124,10 +124,17 @@ passing_instances() {
     curl -fsS 'http://127.0.0.1:8500/v1/health/service/web?passing' | jq length
 }
 
+haproxy_reloads() {
+    "${compose[@]}" logs haproxy | grep -c 'reloaded configuration'
+}
+
 test_compose() {
     "${compose[@]}" up --detach --no-build >"$work/compose.log" 2>&1 || fail "$(<"$work/compose.log")"
     await 'web1 web2' responding_backends
     await 200 curl -s -o /dev/null -w '%{http_code}' http://localhost:8500/ui/
+
+    "${compose[@]}" exec -T haproxy sh -c 'kill -HUP 1'
+    await 1 haproxy_reloads
 
     "${compose[@]}" stop web1 2>/dev/null
     [[ $(responding_backends) == web2 ]] || fail "requests failed after web1 was stopped"

@@ -12,6 +12,7 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
@@ -32,6 +33,36 @@ final class HaproxyControllerTest extends ControllerFixture {
         awaitServing(20002, 20003);
         await().untilAsserted(() ->
                 assertThat(file()).contains(":20002 id", ":20003 id").doesNotContain(":20001"));
+    }
+
+    @Test
+    void stopLetsRequestsFinishButDoesNotWaitIndefinitely() throws Exception {
+        try (var finishing = new BackendServer("finishing");
+                var hanging = new BackendServer("hanging")) {
+            registry.put("web", "w1", "127.0.0.1", finishing.port());
+            start(web(""));
+            awaitUp(finishing.port());
+            var finished = sendSlowRequestTo(finishing);
+            registry.put("web", "w2", "127.0.0.1", hanging.port());
+            registry.remove("web", "w1");
+            awaitUp(hanging.port());
+            var aborted = sendSlowRequestTo(hanging);
+
+            HaproxyController stopping = controller;
+            controller = null;
+            var stop =
+                    new FutureTask<Void>(() -> {
+                        stopping.close();
+                        return null;
+                    });
+            Thread.startVirtualThread(stop);
+            await().until(() -> !RealHaproxy.isListening(frontend));
+            finishing.release();
+
+            assertThat(finished.get()).startsWith("HTTP/1.1 200").endsWith("finishing");
+            stop.get();
+            assertThat(aborted.get()).doesNotContain("hanging");
+        }
     }
 
     @Test

@@ -1,5 +1,7 @@
 package registry.haproxy.runtime;
 
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -16,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.HostEnvironment;
+import registry.common.os.Libc;
 import registry.common.task.Clock;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
@@ -33,7 +36,11 @@ public final class HaproxyProcess implements AutoCloseable {
      */
     private static final Duration MIN_RESTART_INTERVAL = Duration.ofSeconds(1);
 
+    /** Shorter than the ten seconds after which Docker kills a container that is stopping. */
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+
+    /** The signal's number on x86-64 and ARM64. */
+    private static final int SIGUSR1 = 10;
 
     /**
      * The timeout for a response on the master socket. With a short timeout, a busy master could be
@@ -131,8 +138,8 @@ public final class HaproxyProcess implements AutoCloseable {
     }
 
     /**
-     * Stops HAProxy with SIGTERM. If it has not exited after five seconds, kills the master and its
-     * workers.
+     * Stops HAProxy gracefully: it closes its listeners and finishes the requests in progress. If
+     * it has not exited after five seconds, kills the master and its workers.
      */
     @Override
     public void close() {
@@ -141,17 +148,29 @@ public final class HaproxyProcess implements AutoCloseable {
             closed = true;
             running = handle;
         }
-        if (running == null) {
+        if (running == null || !running.isAlive()) {
             return;
         }
-        running.destroy();
+        requestSoftStop(running);
         try {
             running.onExit().get(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException | ExecutionException e) {
+            log.warn(
+                    "HAProxy did not stop in time, closing its connections: pid={}", running.pid());
             running.descendants().forEach(ProcessHandle::destroyForcibly);
             running.destroyForcibly();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Sends SIGUSR1, for which Java has no API. Falls back to SIGTERM, which aborts requests. */
+    private static void requestSoftStop(ProcessHandle master) {
+        try {
+            Libc.function("kill", JAVA_INT, JAVA_INT, JAVA_INT).invoke((int) master.pid(), SIGUSR1);
+        } catch (Throwable e) {
+            log.warn("failed to stop HAProxy gracefully: error=\"{}\"", e.toString());
+            master.destroy();
         }
     }
 }
