@@ -173,13 +173,35 @@ final class LockIT {
         List<ProcessHandle> descendants = holder.descendants().toList();
         assertThat(descendants).isNotEmpty();
         holder.destroy();
-        awaitExit(holder);
+        assertThat(awaitExit(holder)).as(output()).isZero();
         await().until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
         assertThat(agent.get("/v1/session/info/" + session).text()).isEqualTo("[]");
         assertNoKeysRemain("li/signal");
         assertThat(awaitExit(lock("-timeout=10s", "li/signal", "true")))
                 .as("lock is available without a lock delay: %s", output())
                 .isZero();
+    }
+
+    @Test
+    void failsWhenStoppedBeforeItHasTheLock() throws Exception {
+        Process holder = lock("li/stop", "echo in >> %s; sleep 300".formatted(trace()));
+        await().until(() -> Files.exists(trace()));
+        Process waiter = lock("-name=stopped-waiter", "li/stop", "echo waiter >> " + trace());
+        await().until(() -> agent.get("/v1/session/list").text().contains("stopped-waiter"));
+
+        waiter.destroy();
+
+        assertThat(awaitExit(waiter)).as(output()).isEqualTo(1);
+        assertThat(trace()).hasContent("in");
+        holder.destroy();
+        awaitExit(holder);
+    }
+
+    /** systemd and Ctrl-C signal the child too, which may then exit first. */
+    @Test
+    void releasesLockWhenChildExitsTogetherWithSignal() throws Exception {
+        assertThat(awaitExit(lock("li/group", "kill $PPID"))).as(output()).isZero();
+        assertNoKeysRemain("li/group");
     }
 
     @Test

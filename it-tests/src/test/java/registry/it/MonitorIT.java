@@ -82,6 +82,11 @@ final class MonitorIT {
             assertThat(awaitLine(agent, lines, "/v1/kv/monitored"))
                     .containsPattern(
                             "method=PUT url=/v1/kv/monitored\\?flags=1 from=127\\.0\\.0\\.1:[0-9]+ latency=");
+
+            monitor.toHandle().destroy();
+            assertThat(Launcher.awaitExit(monitor, WAIT_TIMEOUT))
+                    .as("status after SIGTERM")
+                    .isZero();
         } finally {
             monitor.destroyForcibly();
         }

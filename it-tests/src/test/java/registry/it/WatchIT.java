@@ -79,6 +79,9 @@ final class WatchIT {
         assertThat(pair.get("Value").asText()).isEqualTo("dHdv");
         assertThat(last).startsWith(pair.get("ModifyIndex").asText() + " ");
         assertThat(watch.isAlive()).isTrue();
+
+        watch.destroy();
+        assertThat(Launcher.awaitExit(watch, WAIT_TIMEOUT)).as("status after SIGTERM").isZero();
     }
 
     @Test

@@ -10,6 +10,7 @@ import java.util.Optional;
 import registry.api.HealthCheck;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
+import registry.cli.terminal.StopSignals;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
@@ -60,6 +61,7 @@ public final class LocalAgentCommands {
                         .addIf(flags.isOn("log-json"), "logjson", "");
         // Flush automatically so that each log line appears immediately.
         var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
+        StopSignals.exitSuccessfully();
         agent.follow("Error starting monitor", "/v1/agent/monitor", urlQuery, out);
         terminal.printError(
                 "Remote side ended the monitor! This usually means that the remote side has exited or crashed.");

@@ -3,30 +3,56 @@ package registry.cli.lock;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import registry.cli.terminal.StopSignals;
 
 /**
- * Lets a command clean up when the process receives a termination signal. The command's thread is
- * interrupted, and the JVM's exit is delayed until this object is closed or a timeout expires.
+ * Lets a command clean up when the process receives a termination signal. The first signal
+ * interrupts the command's thread. After SIGINT or SIGTERM, the command determines the exit status.
+ * After SIGHUP, the JVM exits with 129 as soon as this object is closed.
  */
 final class GracefulShutdown implements AutoCloseable {
     private final CountDownLatch done = new CountDownLatch(1);
-    private final Thread hook;
+    private final Thread command = Thread.currentThread();
+    private final Thread hook = new Thread(this::stop);
+    private final Duration timeout;
+
+    /** Guarded by {@code this}. */
+    private boolean isInterruptible = true;
 
     /**
-     * Installs a shutdown hook that interrupts the calling thread.
+     * Installs the signal handlers for the calling thread.
      *
-     * @param timeout how long the hook waits for {@code close()} before it lets the JVM exit
+     * @param timeout how long a signal waits for {@code close()} before it ends the process with
+     *     status 1
      */
     GracefulShutdown(Duration timeout) {
-        Thread command = Thread.currentThread();
-        hook = new Thread(() -> interrupt(command, timeout));
+        this.timeout = timeout;
         Runtime.getRuntime().addShutdownHook(hook);
+        StopSignals.handle(this::stop);
     }
 
-    private void interrupt(Thread command, Duration timeout) {
-        command.interrupt();
+    /**
+     * Keeps signals from interrupting the cleanup, and clears a pending interrupt. A signal to the
+     * whole process group can end the child process just before it reaches this one.
+     */
+    synchronized void beginCleanup() {
+        isInterruptible = false;
+        Thread.interrupted();
+    }
+
+    private synchronized void interruptOnce() {
+        if (isInterruptible) {
+            isInterruptible = false;
+            command.interrupt();
+        }
+    }
+
+    private void stop() {
+        interruptOnce();
         try {
-            done.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            if (!done.await(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
+                Runtime.getRuntime().halt(1);
+            }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -78,7 +78,7 @@ public final class LockCommand {
                         : "Setting up semaphore (limit %d) at prefix: %s"
                                 .formatted(holders, prefix));
         printVerbose("Attempting lock acquisition");
-        try (var _ = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
+        try (var shutdown = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
                 var session = LockSession.create(agent, name, retries, holders == 1)) {
             ClusterLock lock =
                     holders == 1
@@ -86,6 +86,7 @@ public final class LockCommand {
                             : new SemaphoreLock(session, keyPrefix, holders);
             acquire(lock, timeout.isZero() ? NO_TIMEOUT : timeout);
             int status = withLock(lock, session, child);
+            shutdown.beginCleanup();
             if (!RENEWAL_OVERDUE_MESSAGE.equals(reason.get())) {
                 lock.release();
                 printVerbose(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
@@ -133,6 +134,10 @@ public final class LockCommand {
                 acquisition.get(timeout.toNanos() - elapsedNanos, TimeUnit.NANOSECONDS);
             } else {
                 acquisition.get();
+            }
+            // A future that is already complete does not check for an interrupt.
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
             }
         } catch (ExecutionException e) {
             cleanUpQuietly(lock);

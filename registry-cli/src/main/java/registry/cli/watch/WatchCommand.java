@@ -16,6 +16,7 @@ import registry.agent.watch.WatchLoop;
 import registry.api.compat.GoBool;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
+import registry.cli.terminal.StopSignals;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient;
@@ -37,6 +38,7 @@ public final class WatchCommand {
         if (validationError.isPresent()) {
             throw new CommandException(validationError.get());
         }
+        StopSignals.exitSuccessfully();
         boolean isHealth = watch.type().equals(HealthWatch.TYPE);
         // Fail if the agent is unreachable at startup. Later failures are retried. A health watch
         // probes an endpoint that needs no ACL permission.
