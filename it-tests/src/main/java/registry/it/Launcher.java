@@ -154,12 +154,13 @@ public final class Launcher {
 
     /**
      * Removes all {@code CONSUL_*} and {@code REGISTRY_*} variables, which could point the process
-     * or its children at a different agent.
+     * or its children at a different agent. Also removes {@code SHELL}, so that the commands of
+     * {@code lock} and {@code watch} do not depend on the developer's shell.
      */
     public static void removeConsulVariables(ProcessBuilder builder) {
         builder.environment()
                 .keySet()
-                .removeIf(name -> name.startsWith("CONSUL_") || name.startsWith("REGISTRY_"));
+                .removeIf(name -> name.matches("(CONSUL|REGISTRY)_.*|SHELL"));
     }
 
     /**

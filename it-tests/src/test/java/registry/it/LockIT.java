@@ -10,12 +10,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
 
 /**
@@ -234,6 +237,17 @@ final class LockIT {
         assertNoKeysRemain("li/try");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"lock li/shell", "watch -type=nodes"})
+    void runsCommandInShellOfUser(String command) {
+        var line = new ArrayList<>(List.of(Launcher.registry().toString()));
+        line.addAll(List.of(command.split(" ")));
+        // The failure ends the watch.
+        line.add("echo $0; exit 1");
+        var variables = Map.of("CONSUL_HTTP_ADDR", agent.http(), "SHELL", "/bin/bash");
+        assertThat(Launcher.run(line, variables, "").out()).isEqualTo("/bin/bash\n");
+    }
+
     @Test
     void passesEnvironmentAndStdinToChild() throws Exception {
         Path input = Files.write(directory.resolve("input"), "given".getBytes(UTF_8));
@@ -246,7 +260,7 @@ final class LockIT {
                                 "-c",
                                 "%s lock -http-addr=%s -pass-stdin -shell=false li/in cat < %s"
                                         .formatted(Launcher.registry(), agent.http(), input)),
-                        java.util.Map.of(),
+                        Map.of(),
                         "");
         assertThat(passed.out()).as(passed.all()).isEqualTo("given");
     }

@@ -37,7 +37,7 @@ public record ScriptWatchHandler(
     }
 
     /** Returns the command line that runs a script with {@code /bin/sh -c}. */
-    public static List<String> inShell(String script) {
+    static List<String> inShell(String script) {
         return List.of("/bin/sh", "-c", script);
     }
 

@@ -13,7 +13,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.agent.watch.ScriptWatchHandler;
 import registry.cli.client.AgentConnection;
 import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
@@ -71,7 +70,7 @@ public final class LockCommand {
         String name = flags.get("name", "Consul lock for '%s' at '%s'".formatted(line, prefix));
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         ProcessBuilder child =
-                child(shell ? ScriptWatchHandler.inShell(line) : args, flags.isOn("pass-stdin"));
+                child(shell ? terminal.inShell(line) : args, flags.isOn("pass-stdin"));
         printVerbose(
                 holders == 1
                         ? "Setting up lock at path: " + keyPrefix + LOCK

@@ -9,6 +9,7 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
@@ -30,6 +31,15 @@ public record Terminal(
     /** Returns an environment variable, or "" if it is not set. */
     public String variable(String name) {
         return environment.getOrDefault(name, "");
+    }
+
+    /**
+     * Returns the command line that runs a script in the user's shell. That is {@code $SHELL}, or
+     * {@code /bin/sh} if the variable is empty or names a program that only rejects logins.
+     */
+    public List<String> inShell(String script) {
+        String shell = variable("SHELL");
+        return List.of(shell.matches("|(.*/)?(nologin|false)") ? "/bin/sh" : shell, "-c", script);
     }
 
     /**

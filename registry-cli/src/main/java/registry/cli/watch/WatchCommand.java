@@ -57,7 +57,7 @@ public final class WatchCommand {
                                                 AgentConnection.reason(e, client.agent()),
                                                 retry.toSeconds()));
         boolean hasCommand = !flags.arguments().isEmpty();
-        WatchHandler handler = hasCommand ? script(flags) : (_, result) -> show(result, terminal);
+        WatchHandler handler = hasCommand ? script(flags, terminal) : (_, result) -> show(result, terminal);
         try {
             if (!isHealth) {
                 WatchHandler reporting = reportingFailures(handler, flags, terminal);
@@ -107,11 +107,11 @@ public final class WatchCommand {
         return parameters;
     }
 
-    private static WatchHandler script(Flags flags) {
+    private static WatchHandler script(Flags flags, Terminal terminal) {
         List<String> child = flags.arguments();
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         return new ScriptWatchHandler(
-                shell ? ScriptWatchHandler.inShell(String.join(" ", child)) : child, null);
+                shell ? terminal.inShell(String.join(" ", child)) : child, null);
     }
 
     private static WatchHandler reportingFailures(
