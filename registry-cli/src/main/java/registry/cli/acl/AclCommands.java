@@ -20,6 +20,7 @@ import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.cli.terminal.TextTable;
 import registry.common.acl.AccessLevel;
+import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.PolicyParser;
@@ -128,7 +129,7 @@ public final class AclCommands {
                     var table = new TextTable(2).row("Count", "Last", "AccessorID", "Rule");
                     for (AclDenial denial : all) {
                         String accessor = denial.accessorId();
-                        boolean anonymous = accessor.equals(AclKind.WELL_KNOWN.get("anonymous"));
+                        boolean anonymous = accessor.equals(Authorizer.ANONYMOUS);
                         table.row(
                                 Long.toString(denial.count()),
                                 denial.secondsAgo() + "s ago",

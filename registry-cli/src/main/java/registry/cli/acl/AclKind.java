@@ -22,6 +22,7 @@ import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
+import registry.common.acl.Authorizer;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
@@ -34,12 +35,6 @@ public enum AclKind {
     TOKEN("tokens"),
     POLICY("policies"),
     ROLE("roles");
-
-    /** The IDs of the built-in token and policy, keyed by the aliases that {@code -id} accepts. */
-    static final Map<String, String> WELL_KNOWN =
-            Map.of(
-                    "anonymous", "00000000-0000-0000-0000-000000000002",
-                    "global-management", "00000000-0000-0000-0000-000000000001");
 
     private final String plural;
 
@@ -58,7 +53,7 @@ public enum AclKind {
     }
 
     public void create(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
-        ObjectNode body = body(flags, terminal);
+        ObjectNode body = body(flags, terminal, agent);
         if (this == TOKEN) {
             addToken(body, flags);
         } else if (flags.get("name").isEmpty()) {
@@ -116,7 +111,7 @@ public enum AclKind {
         String errorPrefix = "Failed to update " + this;
         String id = resolveId(flags, agent, errorPrefix);
         JsonNode existing = agent.getJson(errorPrefix, path(id));
-        ObjectNode body = body(flags, terminal);
+        ObjectNode body = body(flags, terminal, agent);
         if (this != TOKEN) {
             boolean renamed = flags.isGiven("id") && flags.isGiven("name");
             body.put("Name", renamed ? flags.get("name") : link(existing).name());
@@ -179,16 +174,33 @@ public enum AclKind {
     /** Returns the full ID of the object that the flags select by ID, unique ID prefix or name. */
     String resolveId(Flags flags, AgentConnection agent, String errorPrefix) {
         String id = flags.get("id", flags.get("accessor-id"));
-        id = WELL_KNOWN.getOrDefault(id, id);
-        if (id.length() == 36) {
-            return id;
-        }
         String name = id.isEmpty() ? flags.get("name") : "";
         if (id.isEmpty() && name.isEmpty()) {
             throw new CommandException(
                     this == TOKEN
                             ? "Must specify the -id parameter"
                             : "Must specify either the -id or -name parameters");
+        }
+        return resolve(id, name, agent, errorPrefix);
+    }
+
+    /** Returns the IDs of the built-in objects, by the names that may stand for these IDs. */
+    private Map<String, String> builtInIds() {
+        return switch (this) {
+            case TOKEN -> Map.of("anonymous", Authorizer.ANONYMOUS);
+            case POLICY ->
+                    Map.of(
+                            "global-management", "00000000-0000-0000-0000-000000000001",
+                            "builtin/global-read-only", "00000000-0000-0000-0000-000000000002");
+            case ROLE -> Map.of();
+        };
+    }
+
+    /** Returns the full ID for an ID or its prefix, or for a name. One of the two is empty. */
+    private String resolve(String id, String name, AgentConnection agent, String errorPrefix) {
+        String known = builtInIds().getOrDefault(id, id);
+        if (known.length() == 36) {
+            return known;
         }
         var found = new ArrayList<String>();
         for (JsonNode each : agent.getJson(errorPrefix, "/v1/acl/" + plural)) {
@@ -238,7 +250,8 @@ public enum AclKind {
      * Builds the part of the request body that create and update share. It contains the
      * description, rules, datacenters, policies, roles and identities that the flags specify.
      */
-    private static ObjectNode body(Flags flags, Terminal terminal) throws IOException {
+    private static ObjectNode body(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
         ObjectNode body = Json.mapper().createObjectNode();
         if (flags.isGiven("description")) {
             body.put("Description", flags.get("description"));
@@ -249,8 +262,8 @@ public enum AclKind {
         if (flags.isGiven("valid-datacenter")) {
             flags.all("valid-datacenter").forEach(body.putArray("Datacenters")::add);
         }
-        addLinks(body, "Policies", flags, "policy");
-        addLinks(body, "Roles", flags, "role");
+        POLICY.addLinks(body, "Policies", flags, agent);
+        ROLE.addLinks(body, "Roles", flags, agent);
         for (String identity : flagValues(flags, "service-identity")) {
             String[] parts = identity.split(":", 2);
             ObjectNode service =
@@ -278,11 +291,16 @@ public enum AclKind {
         return body;
     }
 
-    private static void addLinks(ObjectNode body, String field, Flags flags, String option) {
-        for (String id : flagValues(flags, option + "-id")) {
-            body.withArray(field).addObject().put("ID", id);
+    private void addLinks(ObjectNode body, String field, Flags flags, AgentConnection agent) {
+        String errorPrefix = "Error resolving %s ID".formatted(this);
+        for (String id : flagValues(flags, this + "-id")) {
+            // As a prefix, an unset shell variable would select the only policy or role.
+            if (id.isEmpty()) {
+                throw new CommandException("%s: -%s-id is empty".formatted(errorPrefix, this));
+            }
+            body.withArray(field).addObject().put("ID", resolve(id, "", agent, errorPrefix));
         }
-        for (String name : flagValues(flags, option + "-name")) {
+        for (String name : flagValues(flags, this + "-name")) {
             body.withArray(field).addObject().put("Name", name);
         }
     }

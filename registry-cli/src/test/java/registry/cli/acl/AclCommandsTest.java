@@ -7,6 +7,8 @@ import java.io.IOException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.cli.CommandLine;
 
 class AclCommandsTest {
@@ -82,6 +84,37 @@ class AclCommandsTest {
                 .isEqualTo("Error deleting token: more than one token \"16\"\n");
         assertThat(line.run("acl", "token", "delete", "-id=3").err())
                 .isEqualTo("Error deleting token: no token \"3\"\n");
+    }
+
+    @Test
+    void resolvesIdsOfPoliciesAndRolesToAttach() {
+        line.on("GET /v1/acl/policies", 200, "[{\"ID\":\"" + ID + "\"},{\"ID\":\"16ff\"}]")
+                .on("GET /v1/acl/roles", 200, "[{\"ID\":\"77aa\"}]")
+                .on("PUT /v1/acl/token", 200, TOKEN);
+
+        line.run("acl token create -policy-id=166 -policy-id=global-management -role-id=7".split(" "));
+
+        assertThat(line.requests().getLast())
+                .contains(
+                        "\"Policies\":[{\"ID\":\"" + ID + "\"},",
+                        "{\"ID\":\"00000000-0000-0000-0000-000000000001\"}]",
+                        "\"Roles\":[{\"ID\":\"77aa\"}]");
+    }
+
+    /** The anonymous token has the same ID as the read-only policy. */
+    @ParameterizedTest
+    @CsvSource({
+        "-policy-id=16, more than one policy",
+        "-policy-id=anonymous, no policy",
+        "-role-id=global-management, no role",
+        "-role-id=, -role-id is empty"
+    })
+    void attachesNothingUnlessIdSelectsOneObject(String flag, String error) {
+        line.on("GET /v1/acl/policies", 200, "[{\"ID\":\"" + ID + "\"},{\"ID\":\"16ff\"}]")
+                .on("GET /v1/acl/roles", 200, "[{\"ID\":\"77aa\"}]");
+
+        assertThat(line.run("acl", "token", "create", flag).err()).contains(error);
+        assertThat(line.requests()).noneMatch(request -> request.startsWith("PUT"));
     }
 
     @Test
