@@ -77,6 +77,15 @@ class MainTest {
                 .contains("n2    i2  b:1      follower  true   3             -             -\n");
     }
 
+    @Test
+    void emptyConnectionFlagsFallBackToVariables(@TempDir Path home) throws IOException {
+        Path token = Files.writeString(home.resolve("token"), "secret");
+        line.variable("CONSUL_HTTP_TOKEN_FILE", token.toString()).on("PUT /v1/kv/k", 200, "true");
+
+        assertThat(line.run("kv", "put", "-http-addr=", "-token-file=", "k", "v").code()).isZero();
+        assertThat(line.header("X-consul-token")).isEqualTo("secret");
+    }
+
     /** Service names and keys are untrusted and must not control the user's terminal. */
     @Test
     void sanitizesControlCharactersInNames() {

@@ -108,7 +108,7 @@ public final class AgentConnection implements AutoCloseable {
         if (!flags.get("token").isEmpty()) {
             return flags.get("token");
         }
-        String file = flags.get("token-file", terminal.variable("CONSUL_HTTP_TOKEN_FILE"));
+        String file = setting("token-file", "CONSUL_HTTP_TOKEN_FILE");
         if (file.isEmpty()) {
             return terminal.variable("CONSUL_HTTP_TOKEN");
         }
@@ -135,14 +135,19 @@ public final class AgentConnection implements AutoCloseable {
         return new ClientTls(
                 files,
                 isTrue("CONSUL_HTTP_SSL_VERIFY", true),
-                flags.get("tls-server-name", terminal.variable("CONSUL_TLS_SERVER_NAME")),
+                setting("tls-server-name", "CONSUL_TLS_SERVER_NAME"),
                 new ClientTls.Options(
                         "-ca-file", "-client-cert", "-client-key", "-tls-server-name"));
     }
 
+    /** Returns the value of a flag or, if it is missing or empty, that of the variable. */
+    private String setting(String flag, String variable) {
+        return flags.get(flag).isEmpty() ? terminal.variable(variable) : flags.get(flag);
+    }
+
     private @Nullable TlsFile file(String flag, String variable) {
         boolean isGiven = !flags.get(flag).isEmpty();
-        String path = isGiven ? flags.get(flag) : terminal.variable(variable);
+        String path = setting(flag, variable);
         return path.isEmpty() ? null : new TlsFile(isGiven ? "-" + flag : variable, Path.of(path));
     }
 
@@ -158,8 +163,8 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     private URI address() {
-        String variable = terminal.variable("CONSUL_HTTP_ADDR");
-        String text = flags.get("http-addr", variable.isEmpty() ? "127.0.0.1:8500" : variable);
+        String given = setting("http-addr", "CONSUL_HTTP_ADDR");
+        String text = given.isEmpty() ? "127.0.0.1:8500" : given;
         if (text.startsWith("unix://")) {
             return RegistryClient.socket(Path.of(text.substring("unix://".length())));
         }
