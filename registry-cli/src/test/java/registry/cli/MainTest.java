@@ -86,6 +86,14 @@ class MainTest {
         assertThat(line.header("X-consul-token")).isEqualTo("secret");
     }
 
+    @Test
+    void registersTaggedIpv6AddressWithoutBrackets() {
+        line.run("services", "register", "-name=web", "-tagged-address=wan=[2001:db8::1]:80");
+
+        assertThat(line.requests().getFirst())
+                .contains("\"wan\":{\"Address\":\"2001:db8::1\",\"Port\":80}");
+    }
+
     /** Service names and keys are untrusted and must not control the user's terminal. */
     @Test
     void sanitizesControlCharactersInNames() {

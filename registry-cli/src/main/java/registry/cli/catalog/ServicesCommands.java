@@ -17,6 +17,7 @@ import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
+import registry.common.net.IpAddresses;
 
 /** The {@code registry services} subcommands. */
 public final class ServicesCommands {
@@ -104,7 +105,7 @@ public final class ServicesCommands {
             }
             addresses
                     .putObject(parts.group(1))
-                    .put("Address", parts.group(2))
+                    .put("Address", IpAddresses.withoutBrackets(parts.group(2)))
                     .put("Port", Integer.parseInt(parts.group(3)));
         }
         return body;
