@@ -30,6 +30,7 @@ public final class CommandLine implements AutoCloseable {
     private final Map<String, String> environment = new HashMap<>();
     private final Map<String, String> headers = new ConcurrentHashMap<>();
 
+    private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final ByteArrayOutputStream err = new ByteArrayOutputStream();
     private boolean isOutTty;
     private boolean isErrTty;
@@ -101,6 +102,11 @@ public final class CommandLine implements AutoCloseable {
         return headers.getOrDefault(name, "");
     }
 
+    /** Returns the bytes that the last command wrote to standard output. */
+    byte[] rawOutput() {
+        return out.toByteArray();
+    }
+
     private void respond(HttpExchange exchange) throws IOException {
         String request = exchange.getRequestMethod() + " " + exchange.getRequestURI();
         String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
@@ -132,7 +138,7 @@ public final class CommandLine implements AutoCloseable {
     }
 
     Result runWith(InputStream input, String... args) {
-        var out = new ByteArrayOutputStream();
+        out.reset();
         err.reset();
         var terminal =
                 new Terminal(

@@ -94,6 +94,22 @@ class MainTest {
                 .contains("\"wan\":{\"Address\":\"2001:db8::1\",\"Port\":80}");
     }
 
+    @Test
+    void writesEveryByteOfValueToPipe() {
+        byte[] value = new byte[256];
+        for (int i = 0; i < value.length; i++) {
+            value[i] = (byte) i;
+        }
+        String pairs =
+                "[{\"Key\": \"k\", \"Value\": \"%s\"}]"
+                        .formatted(Base64.getEncoder().encodeToString(value));
+        line.on("GET /v1/kv/k", 200, pairs).on("GET /v1/kv/k?recurse=", 200, pairs);
+        for (String flags : List.of("--", "-recurse", "-detailed", "-recurse -detailed")) {
+            line.run(("kv get " + flags + " k").split(" "));
+            assertThat(line.rawOutput()).as(flags).containsSequence(value);
+        }
+    }
+
     /** Service names and keys are untrusted and must not control the user's terminal. */
     @Test
     void sanitizesControlCharactersInNames() {
@@ -109,7 +125,9 @@ class MainTest {
         assertThat(line.run("catalog", "services", "-tags").out())
                 .isEqualTo(shown + "      " + shown + "\n");
         assertThat(line.run("kv", "get", "-keys", "").out()).isEqualTo(shown + "\n");
-        assertThat(line.run("kv", "get", "-recurse", "").out()).isEqualTo(shown + ":a\n?[2J\n");
+        assertThat(line.run("kv", "get", "-recurse", "").out()).startsWith(shown + ":");
+        assertThat(line.tty(true, false).run("kv", "get", "-recurse", "").out())
+                .isEqualTo(shown + ":a\n?[2J\n");
         assertThat(line.run("catalog", "services", "-format=json").out())
                 .contains("\"x\\u001b]0;T\\u0007\\u009b31m\\u202ey\"");
         // "kv export" escapes the control characters instead of replacing them, so that "kv

@@ -58,10 +58,8 @@ public final class KvCommands {
                     pair -> {
                         boolean isDetailed = flags.isOn("detailed");
                         terminal.out().print(delimiter.getAndSet(isDetailed ? "\n" : ""));
-                        terminal.println(
-                                isDetailed
-                                        ? detailed(pair, flags)
-                                        : pair.key() + ":" + text(pair, flags));
+                        String label = isDetailed ? details(pair) : pair.key() + ":";
+                        printLabeled(label, pair, flags, terminal);
                     });
             return;
         }
@@ -80,23 +78,32 @@ public final class KvCommands {
 
     private static void print(KvPair pair, Flags flags, Terminal terminal) {
         if (flags.isOn("detailed")) {
-            terminal.println(detailed(pair, flags));
-        } else if (flags.isOn("base64")) {
-            terminal.println(text(pair, flags));
+            printLabeled(details(pair), pair, flags, terminal);
         } else {
             // Write the raw bytes, because the value may be binary.
-            terminal.out().writeBytes(value(pair));
+            terminal.out().writeBytes(encodedValue(pair, flags));
             terminal.println("");
         }
     }
 
-    private static String text(KvPair pair, Flags flags) {
-        return flags.isOn("base64")
-                ? Base64.getEncoder().encodeToString(value(pair))
-                : new String(value(pair), StandardCharsets.UTF_8);
+    /** Prints a label and a value. A pipe or file gets the raw bytes, and a terminal safe text. */
+    private static void printLabeled(String label, KvPair pair, Flags flags, Terminal terminal) {
+        byte[] value = encodedValue(pair, flags);
+        if (terminal.isOutTty()) {
+            terminal.println(label + new String(value, StandardCharsets.UTF_8));
+        } else {
+            terminal.out().print(Terminal.printable(label, "\n\t"));
+            terminal.out().writeBytes(value);
+            terminal.println("");
+        }
     }
 
-    private static String detailed(KvPair pair, Flags flags) {
+    private static byte[] encodedValue(KvPair pair, Flags flags) {
+        return flags.isOn("base64") ? Base64.getEncoder().encode(value(pair)) : value(pair);
+    }
+
+    /** Returns the output of {@code -detailed} up to the value. */
+    private static String details(KvPair pair) {
         var textTable =
                 new TextTable(TextTable.WIDE)
                         .row("CreateIndex", Long.toString(pair.createIndex()))
@@ -106,8 +113,7 @@ public final class KvCommands {
                         .row("ModifyIndex", Long.toString(pair.modifyIndex()))
                         .row("Session", holder(pair).orElse("-"))
                         .row("Value", "");
-        String value = text(pair, flags);
-        return textTable.text() + (value.isEmpty() ? "" : " ".repeat(12) + value);
+        return textTable.text() + (value(pair).length == 0 ? "" : " ".repeat(12));
     }
 
     public static void write(Flags flags, Terminal terminal, AgentConnection agent)
