@@ -11,6 +11,9 @@ if [ "${AOT-}" = no ]; then
     exit 0
 fi
 
+# All requests go to the loopback address, which a proxy cannot reach.
+export no_proxy='*'
+
 home=$(cd "$1" && pwd -P) || exit
 work=$(mktemp -d) || exit
 trained=
@@ -46,6 +49,7 @@ is_free() {
 }
 until is_free "$http" && is_free $((http + 10)) && is_free $((http + 20)) && is_free $((http + 30)); do
     http=$((http + 40))
+    [ "$http" -lt 32000 ] || skip "found no free ports"
 done
 
 . "$home/lib/launcher.sh"
