@@ -31,7 +31,7 @@ and DNS. The registry also provides a key-value store, sessions and locks. The p
 Summary: Controller that keeps HAProxy in sync with the service registry
 BuildArch: noarch
 AutoReqProv: no
-Requires: registry-agent >= 0.9.0
+Requires: registry-agent >= 0.9.0~
 Recommends: haproxy
 %description -n registry-haproxy
 Generates the HAProxy configuration from the healthy instances of your services. Most changes are applied through the HAProxy
@@ -41,7 +41,7 @@ Runtime API and need no reload.
 Summary: consul command and service for registry
 BuildArch: noarch
 AutoReqProv: no
-Requires: registry-agent >= 0.9.0
+Requires: registry-agent >= 0.9.0~
 Conflicts: consul
 %description -n registry-as-consul
 Provides /usr/bin/consul and consul.service, so that existing scripts and systemd units work unchanged.
