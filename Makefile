@@ -192,8 +192,7 @@ release: ## build all release artifacts in target/release
 	@umask 022 && $(MAKE) -s dist packages
 	@sh dev/release/release.sh $(RUNTIME_DIR)
 
-packages-test: ## install the packages on test hosts by following the guides; requires root
-	@[ -d target/packages ] || $(MAKE) packages
+packages-test: packages ## install the packages on test hosts by following the guides; requires root
 	@dev/test/packages-test.sh
 	@dev/test/platforms-test.sh
 
