@@ -66,6 +66,21 @@ jobs:
             it-tests/target/mix-logs
             it-tests/interop/target/run.*/*.log
 
+  images:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@b6effb05e454b25005698d916606bdc6ffcbf961 # v5.7.0
+        with:
+          distribution: temurin
+          java-version: 25
+          check-latest: true
+      - run: sudo apt-get update && sudo apt-get install -y jq maven
+      - run: make images-test
+
   scan:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
