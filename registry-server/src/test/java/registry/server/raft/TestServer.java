@@ -50,8 +50,12 @@ final class TestServer implements AutoCloseable {
         return storage;
     }
 
+    /**
+     * Returns the configuration of a sole voter, which starts its election immediately. The long
+     * timeout avoids a race in JRaft that ADR 7 describes.
+     */
     static ServerConfig config(Path dir, long snapshotBytes) {
-        return config(dir, snapshotBytes, 500);
+        return config(dir, snapshotBytes, 60_000);
     }
 
     static ServerConfig config(Path dir, long snapshotBytes, int electionTimeoutMillis) {
