@@ -150,16 +150,24 @@ stop() {
 
 install_haproxy() {
     command -v haproxy >/dev/null && return
-    local sudo=
+    local service sudo=
+    for service in /etc/init.d/haproxy {/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/haproxy.service; do
+        [[ ! -e $service ]] || die "$service exists, but haproxy is not on the PATH: add its directory, or install the package haproxy"
+    done
     if [[ $(id -u) != 0 ]]; then
         sudo="sudo -n"
         $sudo true 2>/dev/null || die "HAProxy is not installed: sudo apt-get install haproxy"
     fi
     command -v apt-get >/dev/null || die "HAProxy is not installed: install the package haproxy"
     say "installing HAProxy"
-    # RUNLEVEL=1 keeps the package from starting the HAProxy service.
-    $sudo env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 sh -c 'apt-get -qq update; apt-get -qq install -y haproxy' >"$dir/apt.log" 2>&1 \
-        && command -v haproxy >/dev/null || die "HAProxy could not be installed, see $dir/apt.log"
+    # The package enables and starts a service, which the demo does not need. update-rc.d also works if systemd is not
+    # running, as in a container.
+    $sudo env DEBIAN_FRONTEND=noninteractive sh -c '
+        apt-get -qq update
+        apt-get -qq install -y --no-install-recommends haproxy
+        update-rc.d haproxy disable
+        systemctl disable --now haproxy || service haproxy stop' >"$dir/apt.log" 2>&1
+    command -v haproxy >/dev/null || die "HAProxy could not be installed, see $dir/apt.log"
 }
 
 if [[ ${1-} == start ]]; then
