@@ -10,6 +10,8 @@ export PATH=$PATH:/usr/sbin:/sbin
 
 dir=$PWD/target/run
 home=$PWD/target/registry
+# A running demo holds a lock on this file. The PID in run.pid proves nothing, because a new container reuses PIDs.
+lock=$PWD/target/run.lock
 declare -A pids=()
 stopping=
 
@@ -68,7 +70,7 @@ sweep() {
 start() {
     local name=$1
     shift
-    "$@" >>"$dir/$name.log" 2>&1 </dev/null &
+    "$@" >>"$dir/$name.log" 2>&1 </dev/null 9>&- &
     pids[$name]=$!
     echo "$!" >"$dir/$name.pid"
     # Suppress the shell's message when the process exits. check_children reports the exit.
@@ -171,7 +173,7 @@ install_haproxy() {
 }
 
 if [[ ${1-} == start ]]; then
-    [[ -r $dir/run.pid ]] && kill -0 "$(<"$dir/run.pid")" 2>/dev/null || die "the demo is not running. To start it: make run"
+    [[ -e $lock ]] && ! flock -n "$lock" true || die "the demo is not running. To start it: make run"
     [[ ${2-} =~ ^[1-6]$ && -d $dir/backend-$2 ]] || die "unknown backend \"${2-}\": expected dev/run.sh start 1, 2 or 3"
     touch "$dir/start-$2"
     say "starting backend $2"
@@ -188,10 +190,9 @@ sites=${SITES:-1}
 [[ $sites == [12] ]] || die "SITES=$sites: expected 1 or 2"
 [[ -x $home/bin/registry ]] || die "target/registry is not built: make build"
 
-if [[ -r $dir/run.pid ]] && running=$(<"$dir/run.pid") && [[ $running =~ ^[0-9]+$ ]] \
-    && tr '\0' ' ' 2>/dev/null <"/proc/$running/cmdline" | grep -q 'run\.sh'; then
-    die "already running: pid $running"
-fi
+exec 9>"$lock"
+# The short-lived children of a demo that was just killed may still hold the lock.
+flock -w 1 9 || die "already running: pid $(cat "$dir/run.pid" 2>/dev/null)"
 install_haproxy
 sweep
 rm -rf "$dir"

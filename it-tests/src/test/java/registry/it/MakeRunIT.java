@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
@@ -32,6 +33,10 @@ final class MakeRunIT {
     private static final Pattern API_PORT =
             Pattern.compile("HTTP API +http://127\\.0\\.0\\.1:(\\d+)/");
     private static final int REQUESTS_PER_SECOND = 50;
+
+    /** Starts the demo as in a new container, where it gets the same PID as the last time. */
+    private static final String START_WITH_STALE_PID_FILE =
+            "mkdir -p target/run && echo $$ >target/run/run.pid && exec dev/run.sh";
 
     @TempDir private Path directory;
     private final List<Process> started = new ArrayList<>();
@@ -59,6 +64,9 @@ final class MakeRunIT {
                     .as("port is held by this test: %s", holder.isBound())
                     .contains("port 8500 is in use");
         }
+        Launcher.Result second =
+                Launcher.run(List.of(ROOT.resolve("dev/run.sh").toString()), Map.of(), "");
+        assertThat(second.err()).contains("already running: pid " + run.pid());
         List<ProcessHandle> children = run.descendants().toList();
         assertThat(children)
                 .as("agent, registry-haproxy, HAProxy and three backends")
@@ -132,7 +140,7 @@ final class MakeRunIT {
                 .as("distribution that make run starts")
                 .isEqualTo(ROOT.resolve("target/registry"));
         var builder =
-                new ProcessBuilder("dev/run.sh")
+                new ProcessBuilder("sh", "-c", START_WITH_STALE_PID_FILE)
                         .directory(ROOT.toFile())
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
