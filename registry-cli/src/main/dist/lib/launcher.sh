@@ -81,9 +81,10 @@ for_java() {
     fi
 }
 
-# Selects the serial collector with a small heap of at most $1. The other arguments are JVM flags, without spaces.
+# Selects the serial collector with a small heap of at most $1. The other arguments are JVM flags, without spaces. A small
+# process can afford to fork, which survives an update of Java; see HostEnvironment.startProcessesByForking.
 set_heap() {
-    jvm_flags="-XX:+UseSerialGC -XX:MaxNewSize=24m -Xmx$1"
+    jvm_flags="-XX:+UseSerialGC -XX:MaxNewSize=24m -Xmx$1 -Djdk.lang.Process.launchMechanism=FORK"
     shift
     jvm_flags="$jvm_flags $*"
 }

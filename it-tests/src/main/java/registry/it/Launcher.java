@@ -158,9 +158,7 @@ public final class Launcher {
      * {@code lock} and {@code watch} do not depend on the developer's shell.
      */
     public static void removeConsulVariables(ProcessBuilder builder) {
-        builder.environment()
-                .keySet()
-                .removeIf(name -> name.matches("(CONSUL|REGISTRY)_.*|SHELL"));
+        builder.environment().keySet().removeIf(name -> name.matches("(CONSUL|REGISTRY)_.*|SHELL"));
     }
 
     /**

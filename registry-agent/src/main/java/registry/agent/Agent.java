@@ -48,6 +48,7 @@ import registry.api.Node;
 import registry.common.identity.MembershipView;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
+import registry.common.os.HostEnvironment;
 import registry.common.systemd.SystemdNotifier;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
@@ -102,6 +103,10 @@ public final class Agent implements AgentControl, AutoCloseable {
         var signals = new Signals();
         LoadedConfig loaded = ConfigLoader.load(sources);
         AgentConfig config = loaded.config();
+        // On a server with a large heap, forking would delay requests; see performance.md.
+        if (!config.node().server()) {
+            HostEnvironment.startProcessesByForking();
+        }
         if (config.log().json()) {
             AsyncLogStream.setTransformer(AgentLog::jsonLine);
         }

@@ -227,7 +227,7 @@ public final class Main {
 
     public static void main(String[] args) {
         HostEnvironment.setProcessName(Main.class);
-        if (args.length > 0 && args[0].equals("agent")) {
+        if (isAgent(args)) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
                 // With a single carrier thread, compressing a large response would block all other
                 // virtual threads.
@@ -238,18 +238,24 @@ public final class Main {
         System.exit(run(args));
     }
 
+    private static boolean isAgent(String[] args) {
+        return args.length > 0 && args[0].equals("agent");
+    }
+
     /**
      * Runs a command using this process's standard streams and environment, and returns the exit
      * code.
      */
     static int run(String[] args) {
+        // The agent must not read its environment yet; see HostEnvironment.startProcessesByForking.
+        Map<String, String> environment = isAgent(args) ? Map.of() : System.getenv();
         // The launcher script sets these properties.
         var terminal =
                 new Terminal(
                         System.in,
                         System.out,
                         System.err,
-                        System.getenv(),
+                        environment,
                         Boolean.getBoolean("registry.stdout.tty"),
                         Boolean.getBoolean("registry.stderr.tty"));
         int code =

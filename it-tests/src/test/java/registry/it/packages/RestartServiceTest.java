@@ -112,7 +112,11 @@ class RestartServiceTest {
                 directory.resolve("default"),
                 "REGISTRY_JAVA_OPTS=-Xms512m\nCONSUL_HTTP_ADDR=host:1\n");
         String registry = "[ \"$REGISTRY_JAVA_OPTS$CONSUL_HTTP_ADDR\" = host:1 ] || exit\n";
-        assertThat(run("leader n1, 3 servers, 8 services", registry + prints(STATE.formatted(1))).all())
+        assertThat(
+                        run(
+                                        "leader n1, 3 servers, 8 services",
+                                        registry + prints(STATE.formatted(1)))
+                                .all())
                 .isEqualTo("restart registry.service\n");
     }
 

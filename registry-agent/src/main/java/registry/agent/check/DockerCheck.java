@@ -29,17 +29,13 @@ import registry.common.util.ByteArrays;
  *     1.9.8
  */
 public record DockerCheck(String dockerContainerId, String shell) implements Check {
-    private static final URI ENGINE =
-            URI.create(
-                    Objects.requireNonNullElse(
-                                    System.getenv("DOCKER_HOST"), "unix:///var/run/docker.sock")
-                            .replaceFirst("^tcp:", "http:"));
-
+    private static final String DEFAULT_ENGINE = "unix:///var/run/docker.sock";
     private static final int FRAME_HEADER_BYTES = 8;
 
     @Override
     public CheckResult run(Context context) throws InterruptedException {
-        return run(context, ENGINE);
+        String engine = Objects.requireNonNullElse(System.getenv("DOCKER_HOST"), DEFAULT_ENGINE);
+        return run(context, URI.create(engine.replaceFirst("^tcp:", "http:")));
     }
 
     /**

@@ -57,7 +57,8 @@ public final class WatchCommand {
                                                 AgentConnection.reason(e, client.agent()),
                                                 retry.toSeconds()));
         boolean hasCommand = !flags.arguments().isEmpty();
-        WatchHandler handler = hasCommand ? script(flags, terminal) : (_, result) -> show(result, terminal);
+        WatchHandler handler =
+                hasCommand ? script(flags, terminal) : (_, result) -> show(result, terminal);
         try {
             if (!isHealth) {
                 WatchHandler reporting = reportingFailures(handler, flags, terminal);

@@ -92,7 +92,9 @@ class AclCommandsTest {
                 .on("GET /v1/acl/roles", 200, "[{\"ID\":\"77aa\"}]")
                 .on("PUT /v1/acl/token", 200, TOKEN);
 
-        line.run("acl token create -policy-id=166 -policy-id=global-management -role-id=7".split(" "));
+        line.run(
+                "acl token create -policy-id=166 -policy-id=global-management -role-id=7"
+                        .split(" "));
 
         assertThat(line.requests().getLast())
                 .contains(

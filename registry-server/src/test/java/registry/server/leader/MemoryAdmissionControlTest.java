@@ -116,8 +116,7 @@ class MemoryAdmissionControlTest {
     @Test
     void fullHeapRejectsNewRowsAndAdmitsOtherCommands() {
         live = 31 * MB;
-        assertRejected(
-                set("new", 1), "\"n1\": delete data, add memory, or raise REGISTRY_HEAP if");
+        assertRejected(set("new", 1), "\"n1\": delete data, add memory, or raise REGISTRY_HEAP if");
         assertRejected(service("web2", "passing", ""), "\"n1\"");
         assertRejected(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"), "\"n1\"");
 
