@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import registry.api.HaproxyReport.Backend;
+import registry.haproxy.runtime.FailureWindow.Cause;
 
 /**
  * Feeds HAProxy's traffic counters into a {@link FailureWindow} for each backend and server. The
@@ -56,13 +57,13 @@ public final class ErrorRateTracker {
                     count(row, "qcur") > 0);
         }
 
-        String causeSince(Counters previous, String connectCause) {
+        Cause causeSince(Counters previous, Cause connectCause) {
             if (connectErrors > previous.connectErrors) {
                 return connectCause;
             }
             return responseErrors > previous.responseErrors
-                    ? "timeout or invalid response"
-                    : "HTTP 5xx";
+                    ? Cause.BAD_RESPONSE
+                    : Cause.SERVER_ERROR;
         }
     }
 
@@ -84,13 +85,11 @@ public final class ErrorRateTracker {
             }
         }
 
-        String of(String backend) {
+        Cause of(String backend) {
             if (failedConnections.contains(backend)) {
-                return "connection failed";
+                return Cause.CONNECTION_FAILED;
             }
-            return queues.contains(backend)
-                    ? "overloaded, timed out in the queue"
-                    : "no instance accepted the request";
+            return queues.contains(backend) ? Cause.QUEUE_TIMEOUT : Cause.NO_SERVER;
         }
     }
 

@@ -4,10 +4,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HaproxyReport.Impact;
@@ -26,6 +28,8 @@ import registry.api.HaproxyReport.ServerState;
  *       1.5% fail.
  *   <li>Both also end once the failures have stopped, and either the servers have been replaced or
  *       too many requests have succeeded to be explained by chance.
+ *   <li>If no server accepted the last failed connection, it is enough that a server has come up
+ *       since. A connection pool reconnects only once, so its successes would be too few.
  * </ol>
  */
 public final class FailureWindow {
@@ -52,6 +56,28 @@ public final class FailureWindow {
     private static final long RECOVERY_DELAY_NANOS = Duration.ofSeconds(15).toNanos();
     private static final double FALSE_RECOVERY_PROBABILITY = 0.001;
 
+    /** The reason for which requests failed, with its text in the status report. */
+    enum Cause {
+        SERVER_ERROR("HTTP 5xx"),
+        BAD_RESPONSE("timeout or invalid response"),
+        QUEUE_TIMEOUT("overloaded, timed out in the queue"),
+        CONNECTION_FAILED("connection failed"),
+        NO_SERVER("no instance accepted the request");
+
+        private final String text;
+
+        Cause(String text) {
+            this.text = text;
+        }
+
+        private static Cause of(String text) {
+            return Stream.of(values())
+                    .filter(each -> each.text.equals(text))
+                    .findFirst()
+                    .orElse(SERVER_ERROR);
+        }
+    }
+
     /** The requests that ended between two samples, and the servers that were up. */
     private record Bucket(long nanos, long requests, long failures, Set<String> servers) {}
 
@@ -59,9 +85,13 @@ public final class FailureWindow {
     private final List<Bucket> buckets = new ArrayList<>();
 
     private Set<String> servers = Set.of();
+
+    /** The servers that are up, and have come up since the last failure. */
+    private final Set<String> startedServers = new HashSet<>();
+
     private Impact impact = Impact.NONE;
     private int percent;
-    private String cause = "";
+    private Cause cause = Cause.SERVER_ERROR;
     private @Nullable Instant since;
     private @Nullable Instant lastFailureAt;
     private boolean haveFailuresPaused;
@@ -70,12 +100,15 @@ public final class FailureWindow {
      * Adds the requests since the last call. Negative successes revoke earlier ones, because a TCP
      * connection counts as successful until it fails.
      */
-    void add(long successes, long failures, String failureCause, long now, Instant wallTime) {
+    void add(long successes, long failures, Cause failureCause, long now, Instant wallTime) {
         revokeSuccesses(-successes);
         if (successes > 0 || failures > 0) {
             buckets.addFirst(new Bucket(now, Math.max(0, successes) + failures, failures, servers));
         }
-        cause = failures > 0 ? failureCause : cause;
+        if (failures > 0) {
+            cause = failureCause;
+            startedServers.clear();
+        }
         if (impact != Impact.NONE && hasRecovered(now)) {
             buckets.removeIf(bucket -> bucket.failures() > 0);
         }
@@ -151,6 +184,10 @@ public final class FailureWindow {
         List<Bucket> failing = all.stream().dropWhile(each -> each.failures() == 0).toList();
         if (failing.isEmpty() || now - failing.getFirst().nanos() < RECOVERY_DELAY_NANOS) {
             return false;
+        }
+        if ((cause == Cause.NO_SERVER || cause == Cause.CONNECTION_FAILED)
+                && !startedServers.isEmpty()) {
+            return true;
         }
         boolean areServersReplaced =
                 !servers.isEmpty()
@@ -244,7 +281,7 @@ public final class FailureWindow {
 
     /** Returns the cause of the latest failure, or empty if {@link #percent} is 0. */
     public Optional<String> cause() {
-        return isFailing() ? Optional.of(cause) : Optional.empty();
+        return isFailing() ? Optional.of(cause.text) : Optional.empty();
     }
 
     public @Nullable Instant since() {
@@ -267,6 +304,8 @@ public final class FailureWindow {
                         .filter(server -> server.state() == ServerState.UP)
                         .map(server -> server.instance() + " " + server.address())
                         .collect(Collectors.toSet());
+        startedServers.retainAll(up);
+        up.stream().filter(server -> !servers.contains(server)).forEach(startedServers::add);
         // The buckets share one set while the servers are unchanged.
         servers = up.equals(servers) ? servers : up;
     }
@@ -277,7 +316,11 @@ public final class FailureWindow {
         if (impact != Impact.NONE) {
             setServers(backend.servers());
             percent = Math.clamp(backend.failedPercent(), 1, 100);
-            cause = backend.failureCause();
+            cause = Cause.of(backend.failureCause());
+            // Only if there was no server at the last failure must the current ones have come up.
+            if (cause != Cause.NO_SERVER) {
+                startedServers.clear();
+            }
             since = backend.failingSince();
             lastFailureAt = backend.lastFailureAt();
             haveFailuresPaused = lastFailureAt != null;

@@ -195,6 +195,36 @@ class StatusBoardTest {
         assertThat(web().path("failureImpact").asText()).isEqualTo(impact);
     }
 
+    /** Each number is the increase per second of one error counter. */
+    @ParameterizedTest
+    @CsvSource({
+        // server's econ, backend's econ, backend's eresp, whether the server restarts, impact
+        "0, 2, 0, true, none",
+        "2, 2, 0, true, none",
+        "0, 2, 0, false, outage",
+        "2, 2, 0, false, outage",
+        "0, 0, 2, true, outage"
+    })
+    void serverThatComesUpEndsOnlyAnOutageOfConnections(
+            int refused, int unconnected, int aborted, boolean restarts, String impact)
+            throws IOException {
+        ControllerConfig config = config(1);
+        for (int second = 0; second <= 50; second++) {
+            int failing = Math.min(second, 20);
+            String reply =
+                    "# pxname,svname,stot,econ,eresp\nweb,srv1,%1$d,%2$d,0\nweb,BACKEND,%1$d,%3$d,%4$d"
+                            .formatted(
+                                    2 * failing,
+                                    refused * failing,
+                                    unconnected * failing,
+                                    aborted * failing);
+            errorRates.sample(_ -> reply, SECONDS.toNanos(second), Instant.ofEpochSecond(second));
+            boolean isDown = restarts && second == 25;
+            fullReport(config, 1, List.of(slot(1, 1, 0, isDown ? 0 : 2, 6)));
+        }
+        assertThat(web().path("failureImpact").asText()).isEqualTo(impact);
+    }
+
     @Test
     void tcpConnectionThatFailsLaterIsNotASuccess() throws IOException {
         for (int second = 0; second <= 30; second++) {
