@@ -171,7 +171,8 @@ final class HaproxyControllerTest extends ControllerFixture {
                 """;
         // A user-written section already has the backend name that the service "taken" would get.
         Files.writeString(
-                directory.resolve("t"), "defaults\n@defaults\nbackend entrance:public:taken\n");
+                directory.resolve("t"),
+                "defaults\n@defaults\nbackend entrance:public:NAME.example.org:taken\n");
         String text = text(web("")).replace("  socket:", "  template: t\n  socket:") + rule;
         ControllerConfig config = ConfigReader.parse(directory.resolve("input.yaml"), text);
         try (var web = new BackendServer("web");

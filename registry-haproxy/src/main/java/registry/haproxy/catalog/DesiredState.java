@@ -78,8 +78,16 @@ public final class DesiredState {
             @Nullable String error,
             boolean stale) {
         public View withInstances(List<DesiredServer> served) {
+            return with(service, served);
+        }
+
+        public View withKey(String key) {
+            return with(service.withKey(key), instances);
+        }
+
+        private View with(ServiceConfig config, List<DesiredServer> served) {
             return new View(
-                    service,
+                    config,
                     isKnown,
                     served,
                     expired,

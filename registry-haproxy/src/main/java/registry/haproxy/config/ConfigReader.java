@@ -161,25 +161,16 @@ public final class ConfigReader {
         root.set("publish", toRules(root.get("publish")));
     }
 
-    /**
-     * Converts the publish rules to the form of {@link PublishRule}. A rule is named after its
-     * frontend and tag instead of its position, so that adding a rule does not rename backends.
-     */
+    /** Converts the publish rules to the form of {@link PublishRule}. */
     private static ArrayNode toRules(JsonNode entries) {
         ArrayNode rules = MAPPER.createArrayNode();
-        Set<String> names = new HashSet<>();
         for (JsonNode entry : entries) {
-            String tag = entry.get("tag").textValue().replaceAll("[^\\w.-]", "_");
-            String base = entry.get("frontend").textValue() + ":" + tag;
-            String name = base;
-            for (int number = 2; !names.add(name); number++) {
-                name = base + "." + number;
-            }
-            ObjectNode rule = rules.addObject().put("name", name);
+            ObjectNode rule = rules.addObject();
             for (String key : List.of("tag", "frontend", "host", "path")) {
                 rule.set(key, ((ObjectNode) entry).remove(key));
             }
             rule.set("settings", entry);
+            rule.put("name", PublishRule.nameOf(rule));
         }
         return rules;
     }

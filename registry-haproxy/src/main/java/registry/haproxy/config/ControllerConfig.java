@@ -233,6 +233,31 @@ public record ControllerConfig(
         public String service() {
             return selector.service();
         }
+
+        /** Returns a copy with another key. */
+        public ServiceConfig withKey(String newKey) {
+            return new ServiceConfig(
+                    newKey,
+                    mode,
+                    selector,
+                    addressing,
+                    retention,
+                    balancing,
+                    failover,
+                    listener,
+                    routes,
+                    servers,
+                    check,
+                    backend);
+        }
+
+        /** Returns the service's own listening addresses, and each route key with its frontend. */
+        public List<String> entryPoints() {
+            List<String> all = new ArrayList<>(listener.bind());
+            routes.forEach(
+                    route -> route.keys().forEach(each -> all.add(route.frontend() + " " + each)));
+            return all;
+        }
     }
 
     /** The criteria that select the instances of a backend. */

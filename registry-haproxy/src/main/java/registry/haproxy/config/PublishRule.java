@@ -3,17 +3,20 @@ package registry.haproxy.config;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import registry.common.util.Sha256;
 import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
  * A rule that creates a backend and a route for every service that has a tag.
  *
- * @param name the unique prefix of the rule's backends, such as {@code web:public}. It contains
- *     exactly one colon, so the names of two rules' backends cannot collide.
+ * @param name the unique prefix of the rule's backends, such as {@code
+ *     web:public:NAME.example.org}. It contains exactly two colons, so the names of two rules'
+ *     backends cannot collide.
  * @param host the host name, in which {@code {name}} stands for the name of the service
  * @param path the path prefix, with the same placeholder
  * @param settings the keys that the rule shares with an entry in {@code services}
@@ -21,6 +24,24 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 public record PublishRule(
         String name, String tag, String frontend, String host, String path, ObjectNode settings) {
     static final String PLACEHOLDER = "{name}";
+
+    /**
+     * Returns the name of a rule. It depends only on the frontend, tag and route, which no other
+     * rule shares, so an edit of the file cannot give a running backend to another rule. A hash is
+     * appended if the readable form is ambiguous.
+     */
+    static String nameOf(JsonNode rule) {
+        String tag = rule.get("tag").textValue();
+        String host = rule.get("host").textValue().toLowerCase(Locale.ROOT);
+        String route = host + rule.get("path").textValue().replaceFirst("/$", "");
+        String readableTag = tag.replaceAll("[^\\w.-]", "_");
+        String readableRoute =
+                route.replace(PLACEHOLDER, "NAME").replace("*", "ANY").replaceAll("[/~]", "_");
+        String name = rule.get("frontend").textValue() + ":" + readableTag + ":" + readableRoute;
+        return readableTag.equals(tag) && route.matches("[^A-Z_~]*")
+                ? name
+                : name + ".H" + Sha256.hex((tag + " " + route).getBytes(StandardCharsets.UTF_8), 4);
+    }
 
     /** Returns the name of the backend that the rule creates for a service. */
     public String backend(String service) {

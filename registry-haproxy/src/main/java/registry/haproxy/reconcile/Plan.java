@@ -1,6 +1,7 @@
 package registry.haproxy.reconcile;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -25,7 +26,7 @@ import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.CheckPolicy.Admission;
 import registry.haproxy.render.ConfigRenderer;
-import registry.haproxy.render.RouteMaps;
+import registry.haproxy.render.HeldSelectors;
 import registry.haproxy.render.SlotLayout;
 import registry.haproxy.render.Structure;
 import registry.haproxy.render.Structure.Backend;
@@ -41,6 +42,7 @@ public final class Plan {
     private final ConfigRenderer renderer;
     private final Observation seen;
 
+    private final Map<String, View> views = new HashMap<>();
     private final List<View> services = new ArrayList<>();
     private final List<SlotPlan> slotPlans = new ArrayList<>();
     private final List<SlotPlan> reservePlans = new ArrayList<>();
@@ -52,10 +54,14 @@ public final class Plan {
     private final Structure structure;
     private final ReloadState reload;
 
+    /** The structure of the last known worker, or null if either is unknown. */
+    private final @Nullable Structure loaded;
+
     /**
      * Computes a plan.
      *
-     * @param desired the configured services, and the removed ones that HAProxy still has
+     * @param desired the configured services, the removed ones that HAProxy still has, and the
+     *     {@link HeldSelectors}
      * @param hasWaited whether the wait for the registry's first responses has timed out. Until
      *     then, an unknown service postpones a reload, because its instances determine its slots.
      */
@@ -70,14 +76,65 @@ public final class Plan {
         this.seen = seen;
         Set<String> configured = new HashSet<>();
         renderer.config().services().forEach(service -> configured.add(service.key()));
-        boolean isComplete = true;
+        desired.forEach(view -> views.put(view.service().key(), view));
+        Worker known = seen.lastKnown();
+        this.loaded =
+                state.known()
+                        .filter(each -> known != null && each.version() == known.version())
+                        .findFirst()
+                        .orElse(null);
+        boolean isReady = true;
         for (View view : desired) {
-            boolean isConfigured = configured.contains(view.service().key());
-            isComplete &= view.isKnown() || !isConfigured;
-            planService(view, isConfigured, state);
+            String key = view.service().key();
+            boolean isConfigured = configured.contains(key);
+            if (isConfigured && !view.isKnown()) {
+                boolean wouldInterrupt = hasWaited && takesOverRequests(view);
+                isReady &= hasWaited && !wouldInterrupt;
+                if (wouldInterrupt) {
+                    problems.add(
+                            key
+                                    + ": the reload is postponed until the query for this backend succeeds");
+                }
+            }
+            planService(viewIn(loaded, view), isConfigured, state);
         }
         this.structure = renderer.structure(slotCounts);
-        this.reload = state.next(isComplete || hasWaited ? structure : null, seen, now);
+        this.reload = state.next(isReady ? structure : null, seen, now);
+        desired.forEach(this::placeForNextLoad);
+    }
+
+    /** Returns the view that the backend of a service follows in a structure. */
+    private View viewIn(@Nullable Structure in, View view) {
+        String key = view.service().key();
+        View held = in == null ? null : views.get(HeldSelectors.watchKey(in, key));
+        return held == null ? view : held.withKey(key);
+    }
+
+    /** Returns whether a reload would give a backend requests for which other servers run now. */
+    private boolean takesOverRequests(View view) {
+        if (loaded == null || seen.worker() == null) {
+            return false;
+        }
+        ServiceConfig service = view.service();
+        if (loaded.backends().containsKey(service.key())) {
+            return views.containsKey(HeldSelectors.watchKey(loaded, service.key()));
+        }
+        return loaded.services().stream()
+                .anyMatch(old -> !Collections.disjoint(old.entryPoints(), service.entryPoints()));
+    }
+
+    /** Lists other instances in the file if a reload will change the selector of a backend. */
+    private void placeForNextLoad(View view) {
+        View next = viewIn(reload.onDisk(), view);
+        ServiceConfig service = next.service();
+        if (!service.equals(viewIn(loaded, view).service())) {
+            // A new writer enters service through WriterHandover, after the reload.
+            List<DesiredServer> instances =
+                    service.balancing().singleWriter() ? List.of() : next.instances();
+            var weights =
+                    ServerWeights.assign(instances, service.balancing().split(), health(List.of()));
+            placements.put(service.key(), SlotLayout.fill(Map.of(), weights.served()));
+        }
     }
 
     /** Returns the plan that a controller would make if it started now. */
@@ -118,8 +175,10 @@ public final class Plan {
             services.add(view.withInstances(weights.served()));
             Backend planned = backend(state.target(), key);
             int before = planned == null ? 0 : planned.slots();
-            int instances = view.instances().size();
-            slotCounts.put(key, SlotLayout.count(service, instances, before, slots.size(), isFull));
+            View next = Objects.requireNonNull(views.get(key));
+            int instances = next.instances().size();
+            slotCounts.put(
+                    key, SlotLayout.count(next.service(), instances, before, slots.size(), isFull));
         }
     }
 
@@ -197,7 +256,10 @@ public final class Plan {
         List<SlotChange> changes = missedFailures(worker);
         changes.addAll(SlotPlan.changes(WriterHandover.withoutNewWriters(slotPlans)));
         changes.addAll(SlotPlan.changes(reservePlans));
-        changes.addAll(structure.routes().changes(worker));
+        Structure running = reload.running();
+        if (running != null) {
+            changes.addAll(running.routes().changes(worker));
+        }
         return changes;
     }
 
@@ -257,10 +319,8 @@ public final class Plan {
         if (isUnknown && seen.written().version() == onDisk.version()) {
             return null;
         }
-        RouteMaps routes =
-                onDisk.routes().updatedFrom(structure.routes(), onDisk.backends().keySet());
         return new ConfigWriter.Contents(
-                onDisk.with(onDisk.version(), routes),
+                onDisk,
                 layout(),
                 checkStates(onDisk),
                 seen.worker() == null ? seen.written().version() : seen.loadedVersion());

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -54,6 +55,7 @@ public final class PublishedServices implements Runnable {
     private static final Pattern DNS_LABEL =
             Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?");
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
     private static final long MIN_POLL_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
 
     /**
@@ -68,7 +70,11 @@ public final class PublishedServices implements Runnable {
      *
      * @param rule the {@linkplain PublishRule#name name} of the rule
      */
-    public record Match(String rule, String service) {}
+    public record Match(String rule, String service) {
+        String backend() {
+            return rule + ":" + service;
+        }
+    }
 
     private final DesiredState desired;
     private final Supplier<List<RegistryClient>> agents;
@@ -87,7 +93,7 @@ public final class PublishedServices implements Runnable {
 
     /**
      * The tags of the services that matched a rule in the last response. With them, a reload that
-     * changes a rule's tag does not have to wait for the next response.
+     * changes a rule's tag keeps its services even if no agent responds.
      */
     @GuardedBy("this")
     private final Map<String, List<String>> tags = new LinkedHashMap<>();
@@ -96,6 +102,10 @@ public final class PublishedServices implements Runnable {
 
     @GuardedBy("this")
     private ControllerConfig effectiveConfig;
+
+    /** The last configuration that passed validation, whose routes HAProxy may be serving. */
+    @GuardedBy("this")
+    private ControllerConfig lastValidConfig;
 
     private int agentIndex;
     private long index;
@@ -128,6 +138,7 @@ public final class PublishedServices implements Runnable {
             }
         }
         effectiveConfig = withPublished(baseConfig, listed, rejected);
+        lastValidConfig = effectiveConfig;
     }
 
     /**
@@ -150,12 +161,42 @@ public final class PublishedServices implements Runnable {
                 "failed to list services: the request failed on every configured agent");
     }
 
-    /** Applies a reloaded configuration, and retries the services that HAProxy rejected. */
-    public synchronized void updateConfig(ControllerConfig next) {
+    /**
+     * Applies a reloaded configuration, and retries the services that HAProxy rejected. This first
+     * lists the services, so that a route that moves to a rule is never missing. That blocks for up
+     * to two seconds for each agent that does not respond.
+     */
+    public void updateConfig(ControllerConfig next) {
+        updateConfig(next, listServices(next));
+    }
+
+    /**
+     * Returns the tags of all services, or an empty map if there is no rule or no agent responds.
+     */
+    private Map<String, List<String>> listServices(ControllerConfig next) {
+        if (next.publish().isEmpty()) {
+            return Map.of();
+        }
+        for (RegistryClient client : CatalogWatches.clients(next)) {
+            try (client) {
+                Map<String, List<String>> services =
+                        decode(client.get("/v1/catalog/services", REFRESH_TIMEOUT));
+                return oldestFirst(next, client, services);
+            } catch (IOException | UncheckedIOException | ApiException e) {
+                log.debug("failed to list services: error=\"{}\"", e.toString());
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+        return Map.of();
+    }
+
+    /** Applies a configuration, given the tags of services that the watch may not have listed. */
+    synchronized void updateConfig(ControllerConfig next, Map<String, List<String>> services) {
         baseConfig = next;
         notifyAll();
         rejected.clear();
-        listed.addAll(matches(tags));
+        listed.addAll(matches(next, services.isEmpty() ? tags : services));
         serve(validatedConfig());
     }
 
@@ -194,17 +235,9 @@ public final class PublishedServices implements Runnable {
             String path = "/v1/catalog/services?wait=5s&index=" + index;
             RegistryClient.Response response =
                     all.get(agentIndex % all.size()).get(path, REQUEST_TIMEOUT);
-            if (!response.isOk()) {
-                throw new IOException("status " + response.status() + ": " + response.text());
-            }
             index = response.index().orElse(0);
-            Map<String, List<String>> services;
-            try (var memory = new DecodingMemory();
-                    JsonParser parser = Json.mapper().createParser(response.body())) {
-                memory.reserveFor(parser);
-                services = Json.mapper().readValue(response.body(), new TypeReference<>() {});
-            }
-            applyServiceList(oldestFirst(all.get(agentIndex % all.size()), services));
+            applyServiceList(
+                    oldestFirst(baseConfig, all.get(agentIndex % all.size()), decode(response)));
             return true;
         } catch (IOException | UncheckedIOException | ApiException e) {
             if (!failing) {
@@ -219,19 +252,31 @@ public final class PublishedServices implements Runnable {
         }
     }
 
+    private static Map<String, List<String>> decode(RegistryClient.Response response)
+            throws IOException {
+        if (!response.isOk()) {
+            throw new IOException("status " + response.status() + ": " + response.text());
+        }
+        try (var memory = new DecodingMemory();
+                JsonParser parser = Json.mapper().createParser(response.body())) {
+            memory.reserveFor(parser);
+            return Json.mapper().readValue(response.body(), new TypeReference<>() {});
+        }
+    }
+
     /**
      * Reorders the services if there are more than {@code MAX_SERVICES}, so that every controller
      * publishes the same ones. Services with a match that is not yet {@code listed} are moved to
      * the end and sorted from oldest to newest.
      */
     private Map<String, List<String>> oldestFirst(
-            RegistryClient client, Map<String, List<String>> services)
+            ControllerConfig config, RegistryClient client, Map<String, List<String>> services)
             throws IOException, InterruptedException {
         if (services.size() <= MAX_SERVICES) {
             return services;
         }
         Map<String, Long> createIndexes = new HashMap<>();
-        for (Match match : matches(services)) {
+        for (Match match : matches(config, services)) {
             String name = match.service();
             if (!isListed(match) && !createIndexes.containsKey(name)) {
                 byte[] body =
@@ -260,10 +305,10 @@ public final class PublishedServices implements Runnable {
     }
 
     /** Returns the matches in the order of {@code services}, which maps each name to its tags. */
-    private Set<Match> matches(Map<String, List<String>> services) {
+    private static Set<Match> matches(ControllerConfig config, Map<String, List<String>> services) {
         Set<Match> matches = new LinkedHashSet<>();
         services.forEach((name, serviceTags) -> {
-            for (PublishRule rule : baseConfig.publish()) {
+            for (PublishRule rule : config.publish()) {
                 if (serviceTags != null && serviceTags.contains(rule.tag())) {
                     matches.add(new Match(rule.name(), name));
                 }
@@ -280,7 +325,7 @@ public final class PublishedServices implements Runnable {
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void applyServiceList(Map<String, List<String>> services) {
-        Set<Match> current = matches(services);
+        Set<Match> current = matches(baseConfig, services);
         tags.clear();
         current.forEach(match ->
                 tags.put(match.service(), services.getOrDefault(match.service(), List.of())));
@@ -307,7 +352,7 @@ public final class PublishedServices implements Runnable {
     @GuardedBy("this")
     private ControllerConfig validatedConfig() {
         ControllerConfig next = withPublished(baseConfig, listed, rejected);
-        while (!next.services().equals(baseConfig.services()) && recordRejections(next)) {
+        while (recordRejections(next)) {
             next = withPublished(baseConfig, listed, rejected);
         }
         return next;
@@ -327,28 +372,45 @@ public final class PublishedServices implements Runnable {
     /** Returns whether a backend is that of the match, or that of its backup datacenter. */
     private static boolean isBackendOf(Match match, ServiceConfig service) {
         return service.service().equals(match.service())
-                && service.key().startsWith(match.rule() + ":" + match.service());
+                && service.key().startsWith(match.backend());
     }
 
     /**
      * Validates the configuration with {@code haproxy -c}. If that fails, marks each published
      * service that is named in the error message as rejected. Returns whether any service was newly
      * rejected.
+     *
+     * <p>A service whose route is in use is not marked, because the cause is then an edit, such as
+     * a typo in its rule. The reconciler rejects that edit as a whole, and the route keeps serving.
      */
     @GuardedBy("this")
     private boolean recordRejections(ControllerConfig next) {
         int before = rejected.size();
         String error;
         try {
-            error = String.valueOf(ConfigFile.validationError(next));
+            error =
+                    next.services().equals(baseConfig.services())
+                            ? null
+                            : ConfigFile.validationError(next);
         } catch (IOException e) {
             return false; // The reconciler will hit the same error and report it.
         }
+        if (error == null) {
+            lastValidConfig = next;
+            return false;
+        }
+        Set<String> inUse = new HashSet<>();
+        lastValidConfig.services().forEach(service -> inUse.addAll(service.entryPoints()));
+        Set<String> kept =
+                next.services().stream()
+                        .filter(service -> service.entryPoints().stream().anyMatch(inUse::contains))
+                        .map(ServiceConfig::key)
+                        .collect(Collectors.toSet());
         for (ServiceConfig service : next.services()) {
             String key = service.key();
             if (error.matches("(?s)(.*[^\\w:.-])?" + Pattern.quote(key) + "([^\\w:.-].*)?")) {
                 for (Match match : listed) {
-                    if (isBackendOf(match, service)) {
+                    if (isBackendOf(match, service) && !kept.contains(match.backend())) {
                         rejected.put(match, error);
                     }
                 }

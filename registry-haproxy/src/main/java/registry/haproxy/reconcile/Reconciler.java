@@ -28,6 +28,7 @@ import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.OldWorkers;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.ConfigRenderer;
+import registry.haproxy.render.HeldSelectors;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
@@ -189,10 +190,13 @@ public final class Reconciler implements AutoCloseable {
     private void watchServices(ControllerConfig config, boolean isNew) {
         Map<String, ServiceConfig> all = new LinkedHashMap<>();
         config.services().forEach(service -> all.put(service.key(), service));
-        Stream.of(reload.onDisk(), reload.running())
-                .filter(Objects::nonNull)
-                .flatMap(structure -> structure.backends().values().stream())
-                .forEach(backend -> all.putIfAbsent(backend.service().key(), backend.service()));
+        for (Structure structure : reload.known().toList()) {
+            structure.services().forEach(service -> all.putIfAbsent(service.key(), service));
+            for (ServiceConfig held : HeldSelectors.of(structure, config.services())) {
+                String key = HeldSelectors.watchKey(structure, held.key());
+                all.put(key, held.withKey(key));
+            }
+        }
         List<ServiceConfig> services = List.copyOf(all.values());
         if (isNew || !services.equals(watched)) {
             watched = services;

@@ -2,10 +2,13 @@ package registry.haproxy.reload;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.haproxy.render.HeldSelectors;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.Worker;
@@ -122,6 +125,11 @@ public final class ReloadState {
         return running;
     }
 
+    /** Returns the structures that HAProxy is running or can load at any moment. */
+    public Stream<Structure> known() {
+        return Stream.concat(Stream.ofNullable(onDisk), Stream.ofNullable(running));
+    }
+
     public @Nullable Rejection rejection() {
         return rejection;
     }
@@ -178,7 +186,7 @@ public final class ReloadState {
     public ReloadState next(@Nullable Structure wanted, Observation seen, long now) {
         ReloadState next = copy();
         if (wanted != null) {
-            next.target = wanted.with(versionOf(wanted, seen), wanted.routes());
+            next.target = wanted.withVersion(versionOf(wanted, seen));
         }
         next.observe(seen, now);
         if (phase instanceof Loading load) {
@@ -189,16 +197,27 @@ public final class ReloadState {
         return next;
     }
 
-    /** Returns the version to give a structure, which avoids a reload unless one is forced. */
+    /**
+     * Returns the version to give a structure. It avoids a reload, unless one is forced or there
+     * are {@link HeldSelectors}.
+     */
     private long versionOf(Structure wanted, Observation seen) {
+        Set<Long> obsolete = new HashSet<>(Set.of(obsoleteVersion));
+        known().filter(each -> !HeldSelectors.of(each, wanted.services()).isEmpty())
+                .forEach(each -> obsolete.add(each.version()));
         for (long version : List.of(seen.loadedVersion(), onDisk == null ? 0 : onDisk.version())) {
-            if (version != obsoleteVersion && Structure.isSame(version, wanted.version())) {
+            if (!obsolete.contains(version) && Structure.isSame(version, wanted.version())) {
                 return version;
             }
         }
-        return Structure.isSame(obsoleteVersion, wanted.version())
-                ? wanted.version() | ((obsoleteVersion + 1) & 0xff)
-                : wanted.version();
+        long version =
+                Structure.isSame(obsoleteVersion, wanted.version())
+                        ? obsoleteVersion
+                        : wanted.version();
+        while (obsolete.contains(version)) {
+            version = wanted.version() | ((version + 1) & 0xff);
+        }
+        return version;
     }
 
     private void observe(Observation seen, long now) {

@@ -3,10 +3,10 @@ package registry.haproxy.render;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import registry.haproxy.config.AtomicFile;
@@ -20,12 +20,20 @@ import registry.haproxy.runtime.Worker;
 /**
  * The routing tables of the shared frontends. Each frontend has one HAProxy map file, which maps a
  * host and path to a backend. HAProxy reads the file at startup. Later changes are applied through
- * the runtime API, so changing a route does not require a reload.
+ * the runtime API, so changing a route does not require a reload. If an edit requires one for
+ * another reason, all routes wait for it, because a mix of old and new routes can send a request to
+ * a backend that neither configuration selects.
  *
  * @param files the entries of each map file, by path, with keys as described in {@link Route#keys}
  */
 public record RouteMaps(Map<String, Map<String, String>> files) {
     private static final Pattern EMPTY_REPLY = Pattern.compile("");
+
+    /** Sorts the keys that match one request by the rules of {@link Frontends}, the winner last. */
+    private static final Comparator<String> PRECEDENCE =
+            Comparator.comparing((String key) -> !key.startsWith("*/"))
+                    .thenComparing(key -> !key.startsWith("*"))
+                    .thenComparingInt(String::length);
 
     public static RouteMaps of(ControllerConfig config) {
         Map<String, Map<String, String>> files = new LinkedHashMap<>();
@@ -58,49 +66,44 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
     }
 
     /**
-     * Returns these maps with the routes of {@code next}. A route to a backend that is not in
-     * {@code backends} keeps its current target until a reload has added that backend.
+     * Returns the changes that bring the maps of a worker up to date. Their order ensures that a
+     * request always follows either its old or its new route: entries are added from the highest
+     * precedence down, and then deleted from the lowest up.
      */
-    public RouteMaps updatedFrom(RouteMaps next, Set<String> backends) {
-        Map<String, Map<String, String>> updated = new LinkedHashMap<>();
-        files.forEach((file, current) -> {
-            Map<String, String> entries = new TreeMap<>();
-            next.files
-                    .getOrDefault(file, current)
-                    .forEach((key, backend) ->
-                            entries.compute(
-                                    key,
-                                    (_, _) ->
-                                            backends.contains(backend)
-                                                    ? backend
-                                                    : current.get(key)));
-            updated.put(file, entries);
-        });
-        return new RouteMaps(updated);
-    }
-
-    /** Returns the changes that bring the maps of a worker up to date. */
     public List<SlotChange> changes(Worker worker) {
         List<SlotChange> changes = new ArrayList<>();
-        new RouteMaps(worker.routes())
-                .updatedFrom(this, worker.servers().keySet())
-                .files
-                .forEach((file, wanted) -> {
-                    Map<String, String> actual =
-                            new TreeMap<>(worker.routes().getOrDefault(file, Map.of()));
-                    wanted.forEach((key, backend) -> {
-                        String current = actual.remove(key);
-                        if (!backend.equals(current)) {
+        files.forEach((file, wanted) -> {
+            Map<String, String> actual = worker.routes().getOrDefault(file, wanted);
+            wanted.entrySet().stream()
+                    .filter(entry -> !entry.getValue().equals(actual.get(entry.getKey())))
+                    .sorted(Map.Entry.comparingByKey(PRECEDENCE.reversed()))
+                    .forEach(entry ->
                             changes.add(
                                     change(
-                                            current == null ? "add" : "set",
+                                            actual.containsKey(entry.getKey()) ? "set" : "add",
                                             file,
-                                            key + " " + backend));
-                        }
-                    });
-                    actual.keySet().forEach(key -> changes.add(change("del", file, key)));
-                });
+                                            entry.getKey() + " " + entry.getValue())));
+            actual.keySet().stream()
+                    .filter(key -> !wanted.containsKey(key))
+                    .sorted(PRECEDENCE)
+                    .forEach(key -> changes.add(change("del", file, key)));
+        });
         return changes;
+    }
+
+    /** Returns whether some request matches both keys, and HAProxy prefers the first. */
+    static boolean shadows(String key, String other) {
+        String host = host(key);
+        String otherHost = host(other);
+        String path = key.substring(host.length());
+        String otherPath = other.substring(otherHost.length());
+        return PRECEDENCE.compare(key, other) > 0
+                && List.of(host, host.replaceFirst("^[^.]*", "*"), "*").contains(otherHost)
+                && (path.startsWith(otherPath) || otherPath.startsWith(path));
+    }
+
+    private static String host(String key) {
+        return key.substring(0, key.indexOf('/'));
     }
 
     private static SlotChange change(String verb, String file, String entry) {

@@ -2,6 +2,7 @@ package registry.haproxy.render;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import registry.common.util.Sha256;
@@ -61,8 +62,12 @@ public record Structure(
         return version >>> 8 == other >>> 8;
     }
 
-    public Structure with(long newVersion, RouteMaps newRoutes) {
-        return new Structure(newVersion, text, backends, newRoutes, stateFile, forbidsWarnings);
+    public Structure withVersion(long newVersion) {
+        return new Structure(newVersion, text, backends, routes, stateFile, forbidsWarnings);
+    }
+
+    public List<ServiceConfig> services() {
+        return backends.values().stream().map(Backend::service).toList();
     }
 
     /**

@@ -94,7 +94,7 @@ final class PublishRulesModelTest {
             // A restarted controller has the same routes before the registry responds.
             desired.save();
             start(config, directory.resolve(seed + ".json"));
-            published.updateConfig(config);
+            published.updateConfig(config, Map.of());
             assertMatchesModel(seed);
         }
     }

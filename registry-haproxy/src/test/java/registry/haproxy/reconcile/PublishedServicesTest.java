@@ -43,16 +43,16 @@ class PublishedServicesTest {
     private PublishedServices published;
     private List<RegistryClient> agents = List.of();
 
-    private ControllerConfig config(String tag) {
+    private ControllerConfig config(String tagAndSettings) {
         return ConfigReader.parse(
                 directory.resolve("in.yaml"),
                 """
                 data_dir: data
-                haproxy: {config: haproxy.cfg, socket: ha.sock, binary: %s, defaults: ["backend web:public:taken"]}
+                haproxy: {config: haproxy.cfg, socket: ha.sock, binary: %s, defaults: ["backend web:public:NAME.org:taken"]}
                 frontends: {web: {bind: "127.0.0.1:80"}}
                 publish: [{tag: %s, frontend: web, host: "{name}.org"}, {tag: staging, frontend: web, host: "{name}.test"}]
                 """
-                        .formatted(RealHaproxy.binary(), tag));
+                        .formatted(RealHaproxy.binary(), tagAndSettings));
     }
 
     @BeforeEach
@@ -79,24 +79,36 @@ class PublishedServicesTest {
     @Test
     void keepsDeregisteredServiceUntilAnotherIsPublished() {
         assertThat(list()).isEmpty();
-        assertThat(list("b")).containsExactly("web:public:b");
-        assertThat(list()).containsExactly("web:public:b");
-        assertThat(list("a")).containsExactly("web:public:a");
+        assertThat(list("b")).containsExactly("web:public:NAME.org:b");
+        assertThat(list()).containsExactly("web:public:NAME.org:b");
+        assertThat(list("a")).containsExactly("web:public:NAME.org:a");
         var server = new DesiredServer(new Endpoint(InetAddress.ofLiteral("::1"), 1), 1, false, "");
         desired.applyResponse(
                 served.services().getFirst(),
                 new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         // The catalog no longer lists "a", but HAProxy still serves its instances.
-        assertThat(list("A")).containsExactly("web:public:a");
+        assertThat(list("A")).containsExactly("web:public:NAME.org:a");
         assertThat(served.unpublishedServices())
-                .containsExactly("A: host name is already used by web:public:a");
+                .containsExactly("A: host name is already used by web:public:NAME.org:a");
     }
 
     @Test
     void backendThatHaproxyRejectsDoesNotAffectAnotherRule() {
         assertThat(list(Map.of("taken", List.of("public", "staging"))))
-                .containsExactly("web:staging:taken");
+                .containsExactly("web:staging:NAME.test:taken");
+    }
+
+    /** Without the backend, the configuration would be valid, and the route would disappear. */
+    @Test
+    void typoInRuleDoesNotUnpublishItsServices() {
+        list("shop");
+        published.updateConfig(config("public, server_options: typo"), Map.of());
+        assertThat(served.services()).hasSize(1);
+        assertThat(list("shop", "taken")).contains("web:public:NAME.org:shop");
+
+        published.updateConfig(config("public"), Map.of());
+        assertThat(list("shop", "taken")).containsExactly("web:public:NAME.org:shop");
     }
 
     @Test
@@ -110,8 +122,10 @@ class PublishedServicesTest {
     @Test
     void reloadAppliesChangedTagWithoutAnotherResponse() {
         list("shop");
-        published.updateConfig(config("x"));
-        assertThat(served.services()).map(ServiceConfig::key).containsExactly("web:x:shop");
+        published.updateConfig(config("x"), Map.of());
+        assertThat(served.services())
+                .map(ServiceConfig::key)
+                .containsExactly("web:x:NAME.org:shop");
     }
 
     /**
@@ -120,21 +134,27 @@ class PublishedServicesTest {
      */
     @Test
     void oversizedServiceNameDoesNotBlockOtherServices() {
-        assertThat(list("a".repeat(60_000), "shop")).containsExactly("web:public:shop");
+        assertThat(list("a".repeat(60_000), "shop")).containsExactly("web:public:NAME.org:shop");
     }
 
     @Test
     void rejectedServiceDoesNotBlockOtherServices() {
         assertThat(list("a", "b", "s", "taken", "z"))
-                .containsExactly("web:public:a", "web:public:b", "web:public:s", "web:public:z");
+                .containsExactly(
+                        "web:public:NAME.org:a",
+                        "web:public:NAME.org:b",
+                        "web:public:NAME.org:s",
+                        "web:public:NAME.org:z");
         assertThat(served.unpublishedServices())
                 .singleElement()
                 .asString()
                 .startsWith("taken: haproxy -c: ")
-                .contains("web:public:taken");
-        assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:public:n");
+                .contains("web:public:NAME.org:taken");
+        assertThat(list("a", "b", "n", "s", "taken", "z"))
+                .hasSize(5)
+                .contains("web:public:NAME.org:n");
         // Reloading the configuration retries the service, which is rejected again.
-        published.updateConfig(served.with(List.of(), List.of()));
+        published.updateConfig(served.with(List.of(), List.of()), Map.of());
         assertThat(served.services()).hasSize(5);
     }
 
@@ -229,10 +249,12 @@ class PublishedServicesTest {
     private static ControllerConfig withPublished(
             ControllerConfig baseConfig, Map<String, Set<String>> listed) {
         List<Match> matches = new ArrayList<>();
-        listed.forEach(
-                (name, tags) -> tags.forEach(tag -> matches.add(new Match("web:" + tag, name))));
+        listed.forEach((name, tags) ->
+                baseConfig.publish().stream()
+                        .filter(rule -> tags.contains(rule.tag()))
+                        .forEach(rule -> matches.add(new Match(rule.name(), name))));
         return PublishedServices.withPublished(
-                baseConfig, matches, Map.of(new Match("web:public", "bad"), "no"));
+                baseConfig, matches, Map.of(new Match("web:public:NAME.example.org", "bad"), "no"));
     }
 
     private static List<String> keys(ControllerConfig config) {
@@ -247,7 +269,7 @@ class PublishedServicesTest {
         List<ServiceConfig> services =
                 withPublished(Map.of("shop", Set.of("public", "x"))).services();
         ServiceConfig shop = services.get(1);
-        assertThat(shop.key()).isEqualTo("web:public:shop");
+        assertThat(shop.key()).isEqualTo("web:public:NAME.example.org:shop");
         assertThat(shop.routes().getFirst().keys()).containsExactly("shop.example.org/");
         assertThat(shop.retention().drain()).hasMinutes(5);
         assertThat(shop.balancing().algorithm()).isEqualTo("roundrobin");
@@ -258,7 +280,7 @@ class PublishedServicesTest {
                 .isEqualTo("(a is empty) and Service.Service == `shop`");
         assertThat(shop.selector().tags()).containsExactly("public", "eu");
         assertThat(services.get(2).key())
-                .isEqualTo("web:public:shop:dc2")
+                .isEqualTo("web:public:NAME.example.org:shop:dc2")
                 .isEqualTo(shop.failover().standby());
         assertThat(services.get(2).selector().datacenter()).isEqualTo("dc2");
         assertThat(services).hasSize(3);
@@ -276,16 +298,16 @@ class PublishedServicesTest {
         assertThat(keys(config))
                 .containsExactly(
                         "shop",
-                        "web:public:Blog",
-                        "web:public:a-static",
-                        "web:public:both",
-                        "web:static:both");
+                        "web:public:NAME.example.org:Blog",
+                        "web:public:NAME.example.org:a-static",
+                        "web:public:NAME.example.org:both",
+                        "web:static:NAME-static.example.org:both");
         assertThat(config.unpublishedServices())
                 .containsExactly(
-                        "blog: host name is already used by web:public:Blog",
+                        "blog: host name is already used by web:public:NAME.example.org:Blog",
                         "own: host name is already used by shop",
                         "bad: no",
-                        "a: host name is already used by web:public:a-static");
+                        "a: host name is already used by web:public:NAME.example.org:a-static");
     }
 
     @Test
@@ -302,7 +324,7 @@ class PublishedServicesTest {
         Set<String> tags = Set.of("api");
         ControllerConfig config =
                 withPublished(baseConfig, Map.of("crm", tags, "admin", tags, "users", tags));
-        assertThat(keys(config)).containsExactly("crm", "web:api:users");
+        assertThat(keys(config)).containsExactly("crm", "web:api:ANY_api_NAME:users");
         assertThat(config.services().getLast().routes().getFirst().keys())
                 .containsExactly("*/api/users/");
         assertThat(config.unpublishedServices())
@@ -330,7 +352,9 @@ class PublishedServicesTest {
             listed.put("n" + number, Set.of("static"));
         }
         ControllerConfig config = withPublished(listed);
-        assertThat(keys(config)).hasSize(1 + 1000).contains("web:static:n999");
+        assertThat(keys(config))
+                .hasSize(1 + 1000)
+                .contains("web:static:NAME-static.example.org:n999");
         assertThat(config.unpublishedServices())
                 .hasSize(20)
                 .startsWith("a b: name is not a valid DNS label")

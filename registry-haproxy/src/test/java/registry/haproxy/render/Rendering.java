@@ -30,7 +30,7 @@ public final class Rendering {
             layout.put(key, placed);
         });
         Structure structure = renderer.structure(counts);
-        return structure.with(version, structure.routes()).render(new SlotLayout(layout));
+        return structure.withVersion(version).render(new SlotLayout(layout));
     }
 
     static String validate(ControllerConfig config, String text) throws IOException {

@@ -1,0 +1,431 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+
+/**
+ * Edits {@code publish} and {@code services} while a client sends requests through a real HAProxy.
+ * Each response must be the one that a model of the routing guide gives for the running or the new
+ * configuration, even if the reload fails.
+ */
+final class ConfigEditsTest extends ControllerFixture {
+    private static final long SEED = Long.getLong("registry.seed", 1);
+
+    private static final List<String> SERVICES = List.of("shop", "api");
+    private static final List<String> TAGS = List.of("public", "edge");
+    private static final List<String> VERSIONS = List.of("v1", "v2", "v3");
+
+    // A route or request is a host followed by a path. Most of the routes overlap.
+    private static final List<String> PATTERNS =
+            List.of(
+                    "{name}.org/",
+                    "{name}.org/api/",
+                    "{name}.test/",
+                    "api.org/{name}/",
+                    "*/{name}/");
+    private static final List<String> ROUTES =
+            List.of("shop.org/", "shop.org/api/", "*.org/", "*.org/shop/", "*/api/");
+    private static final List<String> REQUESTS =
+            Stream.of("shop.org", "api.org", "www.org", "shop.test")
+                    .flatMap(host -> Stream.of(host + "/", host + "/api/", host + "/shop/"))
+                    .toList();
+
+    private record Rule(String tag, String pattern, String version) {}
+
+    private record Entry(String key, String route, String service, String version) {}
+
+    private record Config(List<Rule> rules, List<Entry> entries) {
+        static Config of(Rule... rules) {
+            return new Config(List.of(rules), List.of());
+        }
+
+        /** Returns the service and version that must respond to a request. */
+        String select(String request) {
+            Map<String, String> routes = new HashMap<>();
+            entries.forEach(each -> routes.put(each.route(), each.service() + each.version()));
+            for (Rule rule : rules) {
+                for (String name : SERVICES) {
+                    String route = rule.pattern().replace("{name}", name);
+                    if (!rule.pattern().startsWith("{name}") || mayUse(host(route), name)) {
+                        routes.putIfAbsent(route, name + rule.version());
+                    }
+                }
+            }
+            return Stream.of(host(request), host(request).replaceFirst("\\w+", "*"), "*")
+                    .flatMap(host ->
+                            routes.keySet().stream()
+                                    .filter((host + path(request))::startsWith)
+                                    .sorted(Comparator.comparingInt(String::length).reversed()))
+                    .findFirst()
+                    .map(routes::get)
+                    .orElse("fallback");
+        }
+
+        private boolean mayUse(String host, String service) {
+            List<String> owners =
+                    entries.stream()
+                            .filter(each -> host(each.route()).equals(host))
+                            .map(Entry::service)
+                            .toList();
+            return owners.isEmpty() || owners.contains(service);
+        }
+
+        boolean isValid() {
+            return rules.stream().map(each -> each.tag() + each.pattern()).distinct().count()
+                            == rules.size()
+                    && entries.stream().map(Entry::key).distinct().count() == entries.size()
+                    && entries.stream().map(Entry::route).distinct().count() == entries.size();
+        }
+    }
+
+    private enum Fault {
+        NONE,
+        /** {@code haproxy -c} rejects the configuration. */
+        INVALID,
+        /** The configuration is valid, but HAProxy fails to load it. */
+        PORT_IN_USE
+    }
+
+    private final Random random = Random.from(new SplittableRandom(SEED));
+    private final ScheduledExecutorService client = Executors.newSingleThreadScheduledExecutor();
+    private final Map<String, BackendServer> instances = new HashMap<>();
+    private final List<String> log = new CopyOnWriteArrayList<>();
+    private final List<String> violations = new CopyOnWriteArrayList<>();
+    private ServerSocket usedPort;
+    private int generation;
+    private int requests;
+    private Config running;
+
+    /** The configurations that may determine a response. */
+    private List<Config> allowed = List.of();
+
+    /** Whether HAProxy may be trying to bind a port, during which it refuses connections. */
+    private boolean mayRefuse;
+
+    @BeforeEach
+    void registerInstances() throws IOException {
+        usedPort = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+        instances.put("fallback", new BackendServer("fallback"));
+        registry.put("fallback", "f", "127.0.0.1", instances.get("fallback").port());
+        SERVICES.forEach(service -> TAGS.forEach(tag -> registry.tag(service, tag)));
+        replaceInstances();
+    }
+
+    @AfterEach
+    void stopClientAndInstances() throws IOException {
+        client.close();
+        usedPort.close();
+        for (BackendServer instance : instances.values()) {
+            instance.close();
+        }
+    }
+
+    @Test
+    @Tag("verify")
+    void randomEditsNeverMisroute() throws IOException {
+        editAtRandom(16);
+    }
+
+    @Test
+    @Tag("soak")
+    void manyRandomEditsNeverMisroute() throws IOException {
+        editAtRandom(30 * Integer.getInteger("registry.minutes", 1));
+    }
+
+    /** Each edit gives requests of the first rule to the second, and changes its selector. */
+    @Test
+    @Tag("verify")
+    void selectorOfRuleWaitsForRouteThatTakesItsRequests() throws IOException {
+        var legacy = new Rule("public", "{name}.org/api/", "v1");
+        var beta = new Rule("public", "api.org/{name}/", "v2");
+        begin(Config.of(new Rule("public", "{name}.org/", "v1"), beta));
+        Config promoted = Config.of(new Rule("public", "{name}.org/", "v2"), legacy);
+
+        apply(promoted, Fault.INVALID, false);
+        apply(promoted, Fault.PORT_IN_USE, true);
+        apply(promoted, Fault.NONE, false);
+
+        // This edit would need no reload if it changed only the selector or only the route.
+        apply(withEntry("v2", "*/api/"), Fault.NONE, false);
+        apply(withEntry("v1", "shop.org/api/"), Fault.NONE, false);
+    }
+
+    @Test
+    @Tag("verify")
+    void selectorsAndRoutesChangeWithoutReload() throws IOException {
+        begin(withEntry("v1", "*/api/"));
+        long version = loadedVersion();
+
+        apply(withEntry("v2", "*/api/"), Fault.NONE, false);
+        apply(withEntry("v2", "shop.org/api/"), Fault.NONE, false);
+        // A selector also applies while the reload for an unrelated rule fails.
+        var unrelated = new Rule("public", "{name}.test/", "v1");
+        Config next = withEntry("v1", "shop.org/api/");
+        apply(
+                new Config(List.of(unrelated, next.rules().getFirst()), next.entries()),
+                Fault.INVALID,
+                false);
+
+        awaitCondition(() -> send("shop.org/").startsWith("shopv1"));
+        assertThat(loadedVersion()).isEqualTo(version);
+    }
+
+    @Test
+    @Tag("verify")
+    void routeKeepsServingWhenItMovesToAnotherBackend() throws IOException {
+        var entry = new Config(List.of(), List.of(new Entry("one", "shop.org/", "shop", "v1")));
+        begin(entry);
+        apply(Config.of(new Rule("public", "{name}.org/", "v1")), Fault.NONE, false);
+
+        registry.stop();
+        Config retagged = Config.of(new Rule("edge", "{name}.org/", "v1"));
+        controller.updateConfig(parse(retagged, Fault.NONE));
+        awaitCondition(() -> controller.report().path("problem").asText().contains("postponed"));
+        registry.start();
+        awaitCondition(() -> serving("web:edge:NAME.org:shop").stream().anyMatch(port -> port > 0));
+
+        apply(entry, Fault.NONE, true);
+    }
+
+    private static Config withEntry(String ruleVersion, String entryRoute) {
+        return new Config(
+                List.of(new Rule("public", "{name}.org/", ruleVersion)),
+                List.of(new Entry("one", entryRoute, "shop", "v3")));
+    }
+
+    private void editAtRandom(int edits) throws IOException {
+        Config config = Config.of(new Rule("public", "{name}.org/", "v1"));
+        begin(config);
+        for (int i = 0; i < edits; i++) {
+            for (int changes = random.nextInt(1, 5); changes > 0; changes--) {
+                Config changed = change(config);
+                config = changed.isValid() ? changed : config;
+            }
+            Fault fault = random.nextBoolean() ? Fault.NONE : pick(List.of(Fault.values()));
+            apply(config, fault, random.nextInt(5) == 0);
+        }
+    }
+
+    private Config change(Config config) {
+        List<Rule> rules = new ArrayList<>(config.rules());
+        List<Entry> entries = new ArrayList<>(config.entries());
+        var rule = new Rule(pick(TAGS), pick(PATTERNS), pick(VERSIONS));
+        var entry =
+                new Entry(
+                        pick(List.of("one", "two", "three")),
+                        pick(ROUTES),
+                        pick(SERVICES),
+                        pick(VERSIONS));
+        switch (random.nextInt(8)) {
+            case 0, 1 -> rules.add(random.nextInt(rules.size() + 1), rule);
+            case 2 -> entries.add(random.nextInt(entries.size() + 1), entry);
+            case 3 -> {
+                rules.removeIf(_ -> random.nextInt(3) == 0);
+                entries.removeIf(_ -> random.nextInt(3) == 0);
+            }
+            case 4 -> {
+                Collections.shuffle(rules, random);
+                Collections.shuffle(entries, random);
+            }
+            case 5, 6 ->
+                    rules.replaceAll(old ->
+                            new Rule(
+                                    sometimes(rule.tag(), old.tag()),
+                                    sometimes(rule.pattern(), old.pattern()),
+                                    sometimes(rule.version(), old.version())));
+            default ->
+                    entries.replaceAll(old ->
+                            new Entry(
+                                    sometimes(entry.key(), old.key()),
+                                    sometimes(entry.route(), old.route()),
+                                    sometimes(entry.service(), old.service()),
+                                    sometimes(entry.version(), old.version())));
+        }
+        return new Config(rules, entries);
+    }
+
+    private String sometimes(String changed, String unchanged) {
+        return random.nextInt(3) == 0 ? changed : unchanged;
+    }
+
+    private <T> T pick(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+
+    private void begin(Config config) throws IOException {
+        start(parse(config, Fault.NONE));
+        awaitApplied(config);
+        var _ = client.scheduleWithFixedDelay(this::checkNextRequest, 0, 5, MILLISECONDS);
+    }
+
+    private void apply(Config next, Fault fault, boolean byRestart) throws IOException {
+        synchronized (this) {
+            log.add("%s with fault %s%s".formatted(next, fault, byRestart ? ", restart" : ""));
+            allowed = Stream.concat(allowed.stream(), Stream.of(next)).toList();
+            mayRefuse |= fault == Fault.PORT_IN_USE;
+        }
+        JsonNode previousVersion = controller.report().path("desiredVersion");
+        if (byRestart) {
+            controller.detach();
+            start(parse(next, fault));
+        } else {
+            controller.updateConfig(parse(next, fault));
+        }
+        if (fault == Fault.NONE) {
+            awaitApplied(next);
+            return;
+        }
+        awaitCondition(() -> {
+            JsonNode report = controller.report();
+            return report.path("problem").asText().matches("(?s).*(haproxy -c|could not load).*")
+                    && !report.path("desiredVersion").equals(previousVersion);
+        });
+        // Instance changes must still reach the running configuration.
+        replaceInstances();
+        awaitResponsesOf(List.of(running, next));
+    }
+
+    private void awaitApplied(Config config) {
+        awaitCondition(() -> controller.report().path("inSync").asBoolean());
+        awaitResponsesOf(List.of(config));
+        running = config;
+        synchronized (this) {
+            mayRefuse = false;
+        }
+    }
+
+    /** Waits until only the latest instances respond, and allows only these configurations. */
+    private void awaitResponsesOf(List<Config> configs) {
+        awaitCondition(() ->
+                REQUESTS.stream()
+                        .allMatch(request -> {
+                            String response = send(request);
+                            return isSelected(request, response, configs)
+                                    && response.matches("fallback|.*#" + generation);
+                        }));
+        synchronized (this) {
+            allowed = configs;
+        }
+    }
+
+    private void awaitCondition(BooleanSupplier condition) {
+        String context = "seed %d after %s".formatted(SEED, String.join("\n", log));
+        await(context).until(() -> !violations.isEmpty() || condition.getAsBoolean());
+        assertThat(violations.stream().limit(5)).as(context).isEmpty();
+    }
+
+    private synchronized void checkNextRequest() {
+        String request = REQUESTS.get(requests++ % REQUESTS.size());
+        String response = send(request);
+        boolean isRefused = response.isEmpty() || response.startsWith("java.net.");
+        if (isRefused ? !mayRefuse : !isSelected(request, response, allowed)) {
+            violations.add(request + " got " + response);
+        }
+    }
+
+    private static boolean isSelected(String request, String response, List<Config> configs) {
+        return configs.stream().anyMatch(config -> response.startsWith(config.select(request)));
+    }
+
+    /** Returns the name of the instance that responds, or else the error. */
+    private String send(String request) {
+        try {
+            return httpGet(frontend, host(request), path(request))
+                    .replaceFirst("(?s)^HTTP/1.1 200.*\n", "");
+        } catch (IOException e) {
+            return e.toString();
+        }
+    }
+
+    /** Registers each instance at a new address. The former addresses keep responding. */
+    private void replaceInstances() throws IOException {
+        generation++;
+        for (String service : SERVICES) {
+            for (String version : VERSIONS) {
+                String name = service + version + "#" + generation;
+                instances.put(name, new BackendServer(name));
+                registry.putWith(
+                        service,
+                        version,
+                        instances.get(name).port(),
+                        "\"Meta\":{\"version\":\"%s\"}".formatted(version));
+            }
+        }
+    }
+
+    /** Each fault contains a new number, so that it results in a new configuration version. */
+    private ControllerConfig parse(Config config, Fault fault) {
+        var text =
+                new StringBuilder(
+                        """
+                        agents: %s
+                        data_dir: data
+                        haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s}
+                        frontends:
+                          web: {bind: "127.0.0.1:%d", default: fallback}
+                        """
+                                .formatted(registry.uri(), RealHaproxy.binary(), frontend));
+        if (fault == Fault.PORT_IN_USE) {
+            text.append(
+                    "  extra%d: {bind: '127.0.0.1:%d'}\n"
+                            .formatted(log.size(), usedPort.getLocalPort()));
+        }
+        text.append(
+                "services:\n  fallback: {check: {type: none}%s}\n"
+                        .formatted(fault == Fault.INVALID ? ", backend: typo" + log.size() : ""));
+        for (Entry entry : config.entries()) {
+            text.append(
+                    "  %s: {service: %s, meta: {version: %s}, route: {frontend: web, hosts: '%s', paths: '%s'}, check: {type: none}}\n"
+                            .formatted(
+                                    entry.key(),
+                                    entry.service(),
+                                    entry.version(),
+                                    host(entry.route()),
+                                    path(entry.route())));
+        }
+        text.append(config.rules().isEmpty() ? "" : "publish:\n");
+        for (Rule rule : config.rules()) {
+            text.append(
+                    "  - {tag: %s, meta: {version: %s}, frontend: web, host: '%s', path: '%s', check: {type: none}}\n"
+                            .formatted(
+                                    rule.tag(),
+                                    rule.version(),
+                                    host(rule.pattern()),
+                                    path(rule.pattern())));
+        }
+        return ConfigReader.parse(directory.resolve("input.yaml"), text.toString());
+    }
+
+    private static String host(String route) {
+        return route.substring(0, route.indexOf('/'));
+    }
+
+    private static String path(String route) {
+        return route.substring(route.indexOf('/'));
+    }
+}
