@@ -354,7 +354,8 @@ public record HealthSummary(
      * problem.
      *
      * @param name the service or node, as in {@link Problem#name}
-     * @param part distinguishes the risks of one component, such as the instances of a service
+     * @param part distinguishes the symptoms of one component, such as the instances of a service.
+     *     For the outage of an HAProxy backend, it is the backend's key.
      * @param outage whether clients are affected
      */
     public record Symptom(

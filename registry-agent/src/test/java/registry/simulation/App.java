@@ -13,6 +13,9 @@ final class App {
     /** Whether a firewall blocks HAProxy, while the agent's check passes. */
     boolean isBlocked;
 
+    /** Whether the instance refuses the connections of clients, while all checks pass. */
+    boolean isRefusing;
+
     double errorRate;
 
     App(String service, Host host, int port) {
@@ -32,6 +35,10 @@ final class App {
 
     boolean isUsable() {
         return isAlive() && !isDrained();
+    }
+
+    double failureRate() {
+        return isRefusing ? 1 : errorRate;
     }
 
     boolean isReachable() {

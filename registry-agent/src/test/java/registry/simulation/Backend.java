@@ -16,6 +16,9 @@ final class Backend {
     private final Random random;
     double requestsPerSecond;
 
+    /** The connections of a pool, whose clients connect only after they have lost one. */
+    int poolSize;
+
     /** Whether the backend is part of HAProxy's configuration. */
     boolean exists = true;
 
@@ -25,6 +28,9 @@ final class Backend {
     private boolean isStale;
     private long successCounter;
     private long failureCounter;
+    private long connectErrorCounter;
+    private long refusalCounter;
+    private int openConnections;
     private double dueRequests;
     private double dueFailures;
     private int requestsUntilIsolatedError = 100;
@@ -80,49 +86,63 @@ final class Backend {
 
     /** Sends the requests of one second, and reports their outcome to the oracle. */
     void serve(int now, boolean isMonitored, Oracle oracle) {
-        List<App> pool =
+        List<App> available =
                 servers.keySet().stream()
                         .filter(app -> !servers.get(app) && app.isReachable())
                         .toList();
-        double errorRate = pool.stream().mapToDouble(app -> app.errorRate).average().orElse(1);
+        double errorRate = available.stream().mapToDouble(App::failureRate).average().orElse(1);
         dueRequests += requestsPerSecond * 2 * random.nextDouble();
         int requests = (int) dueRequests;
         dueRequests -= requests;
+        if (poolSize > 0) {
+            openConnections = errorRate > 0 ? 0 : openConnections;
+            requests = Math.min(requests, poolSize - openConnections);
+            openConnections += errorRate > 0 ? 0 : requests;
+        }
         dueFailures += requests * errorRate;
         int failures = (int) dueFailures;
         dueFailures -= failures;
         count(requests, failures);
+        boolean isRefused = available.stream().anyMatch(app -> app.isRefusing);
+        connectErrorCounter += available.isEmpty() || isRefused ? failures : 0;
+        refusalCounter += isRefused ? failures : 0;
 
         recentRequests[now % 20] = isMonitored ? requests : 0;
         recentFailures[now % 20] = isMonitored ? failures : 0;
         firstConsecutiveFailure = consecutiveFailures == 0 ? now : firstConsecutiveFailure;
         // The failures of an empty backend say nothing about the servers that it gets later.
         consecutiveFailures =
-                isMonitored && !pool.isEmpty() && errorRate > 0 && failures == requests
+                isMonitored && !available.isEmpty() && errorRate > 0 && failures == requests
                         ? consecutiveFailures + failures
                         : 0;
         lastFailure = failures > 0 ? now : lastFailure;
         successesSinceFailure = failures > 0 ? 0 : successesSinceFailure + requests;
         failuresOfFault =
-                isMonitored && !pool.isEmpty() && errorRate > 0.049
+                isMonitored && !available.isEmpty() && errorRate > 0.049
                         ? failuresOfFault + failures
                         : 0;
 
-        boolean hasNoServer = pool.isEmpty() && !key.startsWith("public:");
+        boolean hasNoServer = available.isEmpty() && !key.contains(":");
         haveFailuresPaused |= now - lastFailure >= 19 || !isMonitored;
         boolean haveResumed = haveFailuresPaused && IntStream.of(recentFailures).sum() >= 15;
-        if (haveResumed || (pool.isEmpty() && !hadNoServer)) {
-            oracle.allowRepetition(service);
+        if (haveResumed || (available.isEmpty() && !hadNoServer)) {
+            names().forEach(oracle::allowRepetition);
             haveFailuresPaused &= !haveResumed;
         }
-        hadNoServer = pool.isEmpty();
-        if (isMonitored && (hasNoServer || (errorRate > 0 && keepsFailing()))) {
-            oracle.outage(service);
+        hadNoServer = available.isEmpty();
+        boolean hasOnlyDeadServers = available.isEmpty() && servers.containsValue(false);
+        if (isMonitored
+                && (hasNoServer || hasOnlyDeadServers || (errorRate > 0 && keepsFailing()))) {
+            names().forEach(oracle::outage);
         } else if (hasNoServer
+                || hasOnlyDeadServers
                 || (now - lastFailure < 20
                         && IntStream.of(recentFailures).sum() * 10
                                 > IntStream.of(recentRequests).sum())) {
-            oracle.possibleOutage(service);
+            names().forEach(oracle::possibleOutage);
+        } else if (available.isEmpty()) {
+            // No client has noticed yet, but the outage of the whole service may include it.
+            oracle.possibleOutage(key);
         }
         boolean hasFailedRecently = now - lastFailure < 20 || successesSinceFailure < 400;
         reportMayShowFailures = isMonitored ? hasFailedRecently : reportMayShowFailures;
@@ -137,6 +157,11 @@ final class Backend {
         }
     }
 
+    /** Returns the names that a message about the backend's outage must contain. */
+    private List<String> names() {
+        return List.of(service, key);
+    }
+
     private boolean keepsFailing() {
         int requests = IntStream.of(recentRequests).sum();
         return (consecutiveFailures >= 5 && lastFailure - firstConsecutiveFailure >= 10)
@@ -146,7 +171,7 @@ final class Backend {
     private void count(int requests, int failures) {
         int errors = failures;
         requestsUntilIsolatedError -= requests - failures;
-        while (requestsUntilIsolatedError <= 0) {
+        while (requestsUntilIsolatedError <= 0 && poolSize == 0) {
             errors++;
             requestsUntilIsolatedError += random.nextInt(101, 300);
         }
@@ -157,17 +182,32 @@ final class Backend {
     void resetCounters() {
         successCounter = 0;
         failureCounter = 0;
+        connectErrorCounter = 0;
+        refusalCounter = 0;
     }
 
-    /** Returns the backend's row of {@code show stat}. The backends with a tag use TCP mode. */
+    /**
+     * Returns the rows of {@code show stat}. The entries with a tag use TCP mode, and one row
+     * stands for all of their servers.
+     */
     String counters() {
         long total = successCounter + failureCounter;
-        return key
-                + ",BACKEND,"
-                + total
-                + (tag.isEmpty()
-                        ? "," + total + "," + successCounter + "," + failureCounter + ",0"
-                        : ",,,," + failureCounter);
+        if (tag.isEmpty() || key.contains(":")) {
+            return String.join(
+                    ",",
+                    key + ",BACKEND," + total + "," + total,
+                    successCounter + "," + failureCounter + "," + connectErrorCounter + ",0");
+        }
+        return String.join(
+                "\n",
+                key + ",servers," + total + ",,,," + refusalCounter + ",0",
+                key
+                        + ",BACKEND,"
+                        + total
+                        + ",,,,"
+                        + connectErrorCounter
+                        + ","
+                        + (failureCounter - connectErrorCounter));
     }
 
     SimulatedController.Backend state() {

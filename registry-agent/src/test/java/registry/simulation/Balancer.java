@@ -34,7 +34,12 @@ final class Balancer {
                         new Backend("shop", "shop", "", random),
                         new Backend("primary", "db", "primary", random),
                         new Backend("replica", "db", "replica", random),
+                        new Backend("staging:cart", "cart", "staging", random),
+                        new Backend("production:cart", "cart", "production", random),
+                        new Backend("orders", "orders", "primary", random),
                         new Backend("public:preview", "preview", "", random));
+        backend("orders").poolSize = random.nextInt(1, 4);
+        backend("orders").requestsPerSecond = 2;
         backends.getLast().requestsPerSecond = 0;
     }
 

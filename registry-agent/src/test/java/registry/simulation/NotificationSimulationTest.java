@@ -52,9 +52,13 @@ class NotificationSimulationTest {
 
             int messages = runUntilIdle(site, operations, Duration.ofMinutes(1));
 
-            assertThat(messages)
-                    .as("seed %d: %s", seed, site.oracle.log)
-                    .isBetween(2, fault == RareFault.IDLE_SERVICE ? 4 : 2);
+            int maxMessages =
+                    switch (fault) {
+                        case IDLE_SERVICE, OVERLAPPING_OUTAGES -> 4;
+                        case DATABASE_RESTART -> 3;
+                        default -> 2;
+                    };
+            assertThat(messages).as("seed %d: %s", seed, site.oracle.log).isBetween(2, maxMessages);
         }
     }
 

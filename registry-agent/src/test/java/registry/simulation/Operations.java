@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -74,7 +75,9 @@ final class Operations {
     enum RareFault {
         CRASH_LOOP,
         LOST_TAG,
-        IDLE_SERVICE
+        IDLE_SERVICE,
+        OVERLAPPING_OUTAGES,
+        DATABASE_RESTART
     }
 
     void startFault(RareFault fault) {
@@ -86,13 +89,15 @@ final class Operations {
                             () -> crashLoop(worker, between(500, 700)),
                             worker.name,
                             "servers");
+            case OVERLAPPING_OUTAGES -> startAlone("overlapping outages", this::failBothBackends);
+            case DATABASE_RESTART -> startAlone("database restart", this::restartDatabase);
             case LOST_TAG -> startAlone("lost tag", () -> loseTag(worker));
             case IDLE_SERVICE -> startAlone("idle service", this::failAndBecomeIdle);
         }
     }
 
     void startFault() {
-        String service = pick(List.of("web", "shop", "db", "cache"));
+        String service = pick(List.of("web", "shop", "db", "cache", "cart"));
         List<App> apps =
                 random.nextBoolean() ? site.apps(service) : List.of(pick(site.apps(service)));
         String ids = " " + apps.stream().map(app -> app.host.name + "/" + app.id).toList();
@@ -252,10 +257,63 @@ final class Operations {
         then(0, () -> setRate.accept(5.0));
     }
 
+    /** One backend of a service stays down, while the other fails twice. */
+    private void failBothBackends() {
+        List<App> apps = new ArrayList<>(site.apps("cart"));
+        Collections.shuffle(apps, random);
+        App first = apps.getFirst();
+        App second = apps.getLast();
+        String key = second.tag + ":cart";
+        site.balancers.forEach(each -> each.backend(key).requestsPerSecond = 20);
+        first.isRunning = false;
+        for (int i = 0; i < 2; i++) {
+            Consumer<Boolean> failure =
+                    pick(
+                            List.of(
+                                    on -> second.isRunning = !on,
+                                    on -> second.isBlocked = on,
+                                    on -> second.errorRate = on ? 1 : 0));
+            then(between(80, 120), () -> site.oracle.forgetOutage(key));
+            then(1, () -> failure.accept(true));
+            then(between(45, 60), () -> failure.accept(false));
+        }
+        then(between(1, 60), () -> first.isRunning = true);
+    }
+
+    /**
+     * The database behind a connection pool restarts. Sometimes it first refuses connections until
+     * its clients give up, which must not look like a recovery.
+     */
+    private void restartDatabase() {
+        App app = site.apps("orders").getFirst();
+        Consumer<Double> setRate =
+                rate ->
+                        site.balancers.forEach(
+                                each -> each.backend("orders").requestsPerSecond = rate);
+        if (random.nextBoolean()) {
+            // An earlier incident must end first, because it would include this outage.
+            then(60, () -> app.isRefusing = true);
+            then(40, () -> setRate.accept(0.0));
+            then(150, () -> site.oracle.checkStillDown("orders"));
+        }
+        then(1, () -> app.isRunning = false);
+        then(0, () -> app.isRefusing = false);
+        then(random.nextBoolean() ? 0 : 5, () -> setRate.accept(2.0));
+        then(between(20, 90), () -> app.isRunning = true);
+        then(120, () -> site.oracle.checkResolved("orders"));
+    }
+
     /** Starts an operation whose outcome can be predicted only if nothing else is going on. */
     private void startAlone(String name, Runnable schedule) {
         Stream<String> services =
-                Stream.of("shop", "shop requests", "preview", "servers", "balancers");
+                Stream.of(
+                        "shop",
+                        "shop requests",
+                        "cart",
+                        "cart requests",
+                        "preview",
+                        "servers",
+                        "balancers");
         start(
                 name,
                 schedule,

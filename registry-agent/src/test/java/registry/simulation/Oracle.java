@@ -14,7 +14,8 @@ import java.util.Set;
  * only the messages, and never the health summary.
  *
  * <p>In each second, the site reports its outages and risks, which must be notified if they last.
- * It also reports the possible ones, for which either outcome is right.
+ * It also reports the possible ones, for which either outcome is right. The outage of a backend
+ * counts under the names of both the service and the backend.
  */
 final class Oracle {
     static final String CLUSTER = "leader";
@@ -42,6 +43,9 @@ final class Oracle {
 
     /** The services whose incident must end with CLOSED, because nothing shows a recovery. */
     final Set<String> unrecovered = new HashSet<>();
+
+    /** The services that have instances, none of which passes. Their incidents must stay open. */
+    Set<String> undiscoverable = Set.of();
 
     private int now;
     private int secondsWithoutLeader;
@@ -75,6 +79,18 @@ final class Oracle {
                 open.values().stream().noneMatch(each -> each.down().contains(name)),
                 "missed end",
                 name);
+    }
+
+    void checkStillDown(String name) {
+        check(
+                open.values().stream().anyMatch(each -> each.down().contains(name)),
+                "false recovery",
+                name);
+    }
+
+    /** Checks the service's own incident. That of a node can stay open for another service. */
+    void checkResolved(String service) {
+        check(!open.containsKey("service:" + service), "missed end", service);
     }
 
     void risk(String name, Object source) {
@@ -142,7 +158,7 @@ final class Oracle {
             switch (change.path("To").asText()) {
                 case "down" -> {
                     List<String> down =
-                            words(message.replaceAll("[^;]* fewer healthy instances", "")).stream()
+                            namesOfOutage(message).stream()
                                     .filter(name ->
                                             now - lastPossibleOutages.getOrDefault(name, -1000)
                                                     <= DEADLINE_SECONDS)
@@ -179,6 +195,10 @@ final class Oracle {
                                     || Collections.disjoint(incident.down(), unrecovered),
                             "false recovery",
                             id);
+                    check(
+                            !undiscoverable.contains(id.replaceFirst("^service:", "")),
+                            "end while down",
+                            id);
                     open.remove(id);
                 }
                 default -> check(false, "unwanted state", id);
@@ -188,8 +208,15 @@ final class Oracle {
         announced.addAll(newlyAnnounced);
     }
 
+    /** A failed node's message names only four services, and counts the others. */
+    private Set<String> namesOfOutage(String message) {
+        return message.contains(" more are down")
+                ? lastPossibleOutages.keySet()
+                : words(message.replaceAll("[^;]* fewer healthy instances", ""));
+    }
+
     private static Set<String> words(String text) {
-        return Set.copyOf(List.of(text.split("\\W+")));
+        return Set.copyOf(List.of(text.split("[^\\w:]+|:(?!\\w)")));
     }
 
     void checkAllEnded() {

@@ -43,6 +43,9 @@ final class Site {
         add("db", workers.get(0)).tag = "replica";
         add("db", workers.get(1)).tag = "replica";
         add("cache", workers.get(0));
+        add("cart", workers.get(0)).tag = "production";
+        add("cart", workers.get(0)).tag = "staging";
+        add("orders", workers.get(0)).tag = "primary";
         workers.forEach(host -> host.apps.forEach(app -> app.isRunning = true));
         hosts.forEach(Host::tick);
         tick();
@@ -92,6 +95,7 @@ final class Site {
         balancers.forEach(Balancer::tick);
         observeHosts();
         observeServices();
+        observeCatalog();
         oracle.endSecond();
         clock.after(Duration.ofSeconds(1), this::tick);
     }
@@ -114,6 +118,21 @@ final class Site {
                 oracle.risk(balancer.host.name, balancer.host);
             }
         }
+    }
+
+    /** Reports the services for which discovery returns no instance, although some are listed. */
+    private void observeCatalog() {
+        Map<String, Boolean> isPassing = new HashMap<>();
+        for (Host host : workers) {
+            for (Host.Entry entry : host.catalog.values()) {
+                isPassing.merge(
+                        entry.app().service,
+                        entry.isPassing() && host.isPassingInCatalog(),
+                        Boolean::logicalOr);
+            }
+        }
+        isPassing.values().removeIf(Boolean::booleanValue);
+        oracle.undiscoverable = isPassing.keySet();
     }
 
     private void observeServices() {

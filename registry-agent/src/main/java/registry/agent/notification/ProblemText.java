@@ -14,6 +14,8 @@ import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Cause;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.Subject;
+import registry.api.HealthSummary.Symptom;
 import registry.api.json.Strings;
 
 /**
@@ -65,7 +67,12 @@ record ProblemText(String title, String detail, String advice, @Nullable Instant
         return Map.entry(cause, Pattern.compile(regex, Pattern.CASE_INSENSITIVE));
     }
 
-    static ProblemText of(Problem problem) {
+    /**
+     * Describes a problem.
+     *
+     * @param unreported the symptoms that are new to the receiver
+     */
+    static ProblemText of(Problem problem, List<Symptom> unreported) {
         // The title of a node's problem already says that it is unreachable or in maintenance.
         Stream<String> checks =
                 problem.kind() == Kind.NODE_UNREACHABLE || problem.kind() == Kind.NODE_MAINTENANCE
@@ -74,9 +81,25 @@ record ProblemText(String title, String detail, String advice, @Nullable Instant
                                 .map(check -> "On " + check.node() + ": " + checkCause(check));
         return new ProblemText(
                 lines(Stream.of(problem.title())),
-                lines(Stream.concat(detail(problem), checks)),
+                Stream.of(lines(Stream.concat(detail(problem), checks)), newBackends(unreported))
+                        .filter(part -> !part.isEmpty())
+                        .collect(Collectors.joining("\n")),
                 lines(problem.advice().stream().map(ProblemText::adviceLine)),
                 problem.since());
+    }
+
+    /** Names the backends with a new outage, unless they have the name of their service. */
+    private static String newBackends(List<Symptom> unreported) {
+        String keys =
+                unreported.stream()
+                        .filter(each ->
+                                each.subject() == Subject.SERVICE
+                                        || each.subject() == Subject.BACKEND)
+                        .filter(each -> each.outage() && !each.part().equalsIgnoreCase(each.name()))
+                        .map(Symptom::part)
+                        .filter(key -> !key.isEmpty())
+                        .collect(Collectors.joining(", "));
+        return keys.isEmpty() ? "" : lines(Stream.of("Newly affected backends: " + keys));
     }
 
     private static Stream<String> detail(Problem problem) {

@@ -44,7 +44,7 @@ import registry.api.json.Json;
  *       appearance.
  *   <li>A reported symptom is forgotten after it has been absent for {@link #RECOVERY_DELAY},
  *       unless it is {@linkplain HiddenSymptoms hidden}. An incident ends when it has no symptoms
- *       left.
+ *       left, and none of its services is down.
  *   <li>A poll that fails or finds no leader shows only the outage {@link #CLUSTER_ID}. Nothing
  *       else starts or ends.
  * </ol>
@@ -297,7 +297,7 @@ public final class ProblemTracker {
                                     each.timing() == Timing.INTERMITTENT && hasLasted(each));
             if (isDue || isLoop) {
                 Incident known = incidents.get(id);
-                ProblemText text = ProblemText.of(problem);
+                ProblemText text = ProblemText.of(problem, unreported);
                 changes.add(
                         new Change(
                                 id,
@@ -330,6 +330,12 @@ public final class ProblemTracker {
 
     private Optional<Change> end(Incident incident, Inventory inventory)
             throws InterruptedException {
+        if (services.stream()
+                .filter(each -> each.state() == State.DOWN)
+                .anyMatch(each ->
+                        incident.backends().containsKey(each.name().toLowerCase(Locale.ROOT)))) {
+            return Optional.empty();
+        }
         boolean hasRecovered = true;
         Set<Symptom> subjects =
                 incident.announced().stream()
@@ -342,7 +348,15 @@ public final class ProblemTracker {
                         .collect(Collectors.toSet());
         try {
             for (Symptom subject : subjects) {
-                if (!hasRecovered(subject, incident, inventory)) {
+                // The service may have failed again since the poll.
+                Optional<ServiceState> service =
+                        subject.subject() == Subject.SERVICE
+                                ? inventory.service(subject.name())
+                                : Optional.empty();
+                if (service.filter(each -> each.state() == State.DOWN).isPresent()) {
+                    return Optional.empty();
+                }
+                if (!hasRecovered(subject, service, incident, inventory)) {
                     if (expectsAnotherAttempt(subject)) {
                         return Optional.empty();
                     }
@@ -363,14 +377,13 @@ public final class ProblemTracker {
                         incident.since()));
     }
 
-    private static boolean hasRecovered(Symptom symptom, Incident incident, Inventory inventory)
+    private static boolean hasRecovered(
+            Symptom symptom, Optional<ServiceState> state, Incident incident, Inventory inventory)
             throws IOException, InterruptedException {
         String name = symptom.name();
         return switch (symptom.subject()) {
             case SERVICE ->
-                    inventory
-                            .service(name)
-                            .filter(service -> service.instances() > 0)
+                    state.filter(service -> service.instances() > 0)
                             .filter(service ->
                                     service.backends()
                                             .containsAll(

@@ -2,8 +2,13 @@ package registry.agent.watch;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import registry.agent.notification.Inventory;
+import registry.api.HaproxyReport;
+import registry.api.HealthSummary.ServiceState;
 import registry.common.task.VirtualClock;
 import registry.server.health.summary.SimulatedLeader;
 
@@ -13,6 +18,29 @@ public final class SimulatedWatch {
     private final VirtualClock clock;
     private final Consumer<JsonNode> receiver;
     private String saved;
+    private boolean isInventoryDelayed;
+
+    /** Lets a second pass after a poll, because the catalog can change before the next query. */
+    private final class SlowInventory implements Inventory {
+        @Override
+        public Optional<ServiceState> service(String name) {
+            if (!isInventoryDelayed) {
+                isInventoryDelayed = true;
+                clock.advance(Duration.ofSeconds(1));
+            }
+            return leader.service(name);
+        }
+
+        @Override
+        public boolean hasNode(String name) {
+            return leader.hasNode(name);
+        }
+
+        @Override
+        public List<HaproxyReport> reports(String node) {
+            return leader.reports(node);
+        }
+    }
 
     public SimulatedWatch(SimulatedLeader leader, VirtualClock clock, Consumer<JsonNode> receiver) {
         this.leader = leader;
@@ -29,13 +57,14 @@ public final class SimulatedWatch {
                 };
         WatchLoop.Sleeper sleeper =
                 delay -> {
-                    clock.advance(delay);
+                    clock.advance(isInventoryDelayed ? delay.minusSeconds(1) : delay);
+                    isInventoryDelayed = false;
                     if (condition.getAsBoolean()) {
                         throw new InterruptedException();
                     }
                 };
         try {
-            var target = new HealthWatch.Target("dc1", leader::summary, leader);
+            var target = new HealthWatch.Target("dc1", leader::summary, new SlowInventory());
             new HealthWatch(target, Duration.ofMinutes(5), handler, (_, _) -> {}, clock, sleeper)
                     .run(saved, state -> saved = state);
         } catch (InterruptedException stopped) {

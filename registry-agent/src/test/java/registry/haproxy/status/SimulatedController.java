@@ -34,7 +34,9 @@ public final class SimulatedController {
                       shop: {bind: ":81"}
                       primary: {service: db, mode: tcp, tags: [primary], bind: ":82"}
                       replica: {service: db, mode: tcp, tags: [replica], bind: ":83"}
+                      orders: {mode: tcp, tags: [primary], bind: ":84"}
                     """);
+    public static final String COLUMNS = "pxname,svname,stot,req_tot,hrsp_2xx,hrsp_5xx,econ,eresp";
     private static final List<HaproxyReport.Route> ROUTES =
             List.of(new HaproxyReport.Route("public", List.of(":80"), List.of(), List.of()));
     public static final HaproxyReport EMPTY_REPORT =
@@ -43,7 +45,9 @@ public final class SimulatedController {
 
     static {
         CONFIG.services().forEach(service -> SERVICES.put(service.key(), service));
-        SERVICES.put("public:preview", published("preview"));
+        publish("public", "preview");
+        publish("staging", "cart");
+        publish("production", "cart");
     }
 
     public record Server(String name, int port, boolean isUp, boolean isDraining) {}
@@ -57,18 +61,13 @@ public final class SimulatedController {
         errorRates.restore(lastReport.services(), clock.nanos());
     }
 
-    private static ServiceConfig published(String name) {
-        ServiceConfig web = SERVICES.get("web");
-        ObjectNode json = Json.mapper().valueToTree(web);
-        return Json.mapper()
-                .convertValue(
-                        json.put("Key", "public:" + name).put("Service", name),
-                        ServiceConfig.class);
+    private static void publish(String rule, String name) {
+        ObjectNode json = Json.mapper().valueToTree(SERVICES.get("web"));
+        json.put("Key", rule + ":" + name).put("Service", name);
+        SERVICES.put(rule + ":" + name, Json.mapper().convertValue(json, ServiceConfig.class));
     }
 
-    /**
-     * Returns the report, given rows of {@code pxname,svname,stot,req_tot,hrsp_2xx,hrsp_5xx,econ}.
-     */
+    /** Returns the report, given rows of {@link #COLUMNS}. */
     public HaproxyReport report(List<Backend> backends, String counters, Clock clock) {
         Map<String, List<Slot>> slots = new HashMap<>();
         List<View> views = new ArrayList<>();
@@ -105,10 +104,7 @@ public final class SimulatedController {
                             backend.isStale()));
         }
         try {
-            errorRates.sample(
-                    _ -> "# pxname,svname,stot,req_tot,hrsp_2xx,hrsp_5xx,econ\n" + counters,
-                    clock.nanos(),
-                    clock.now());
+            errorRates.sample(_ -> "# " + COLUMNS + "\n" + counters, clock.nanos(), clock.now());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

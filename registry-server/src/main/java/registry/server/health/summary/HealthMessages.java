@@ -117,6 +117,16 @@ final class HealthMessages {
                 : " in backend " + backend.key();
     }
 
+    static String noInstance(String haproxyNode, Backend backend) {
+        return "HAProxy on %s has no available instance%s%s"
+                .formatted(
+                        haproxyNode,
+                        inBackend(backend),
+                        backend.differences().isEmpty()
+                                ? " (the backend selects no passing instance)"
+                                : firstDifference(backend));
+    }
+
     static String failingRequests(String haproxyNode, Backend backend) {
         List<String> servers = backend.failingServers();
         return "%s on %s %s%s%s%s"

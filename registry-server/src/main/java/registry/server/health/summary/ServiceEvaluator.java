@@ -10,10 +10,13 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -140,7 +143,14 @@ final class ServiceEvaluator {
                 .flatMap(route -> route.backend().downServers().stream())
                 .filter(server -> !checks.unhealthy().contains(server))
                 .forEach(risks::add);
-        List<Symptom> symptoms = symptoms(checks.name(), isDown && !isNew, risks, current);
+        List<LoadBalancers.Route> unavailable =
+                isNew
+                        ? List.of()
+                        : byChecks.state() == DOWN
+                                ? affectedByOutage(checks, current)
+                                : unavailable(current);
+        List<Symptom> symptoms =
+                symptoms(checks.name(), isDown && !isNew, unavailable, risks, current);
         if (byChecks.state() == DOWN && !checks.failed().isEmpty()) {
             failedAttempt(checks.name()).ifPresent(symptoms::add);
         }
@@ -179,9 +189,42 @@ final class ServiceEvaluator {
         return usable == null ? "start" : usable.id();
     }
 
+    /** Returns the backends that have no server for their clients. */
+    private static List<LoadBalancers.Route> unavailable(List<LoadBalancers.Route> current) {
+        return current.stream()
+                .filter(route -> route.backend().isUnavailable() && !isUnused(route, current))
+                .toList();
+    }
+
+    /**
+     * Returns the backends of a service that has no usable instance. They count as unavailable
+     * before HAProxy or a client notices, so that one failure does not send a second message.
+     *
+     * <p>A backend without instances may never have had any. It is left out if the service has
+     * others, because a slow check would add it after they have been reported. Gossip is fast
+     * enough for that not to happen when a node fails.
+     */
+    private static List<LoadBalancers.Route> affectedByOutage(
+            CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
+        boolean includesEmpty =
+                current.stream().map(route -> route.backend().key()).distinct().count() == 1
+                        || checks.failures().stream().anyMatch(CheckEvaluator.Failure::isOfNode);
+        return current.stream()
+                .filter(route ->
+                        includesEmpty
+                                || route.backend().instances() > 0
+                                || !isUnused(route, current))
+                .toList();
+    }
+
+    /**
+     * Returns the symptoms of a service. Each backend has an outage of its own, so that one cannot
+     * hide another. It does not identify the load balancer, so a second one adds no symptom.
+     */
     private static List<Symptom> symptoms(
             String service,
             boolean isOutage,
+            List<LoadBalancers.Route> unavailable,
             Collection<String> risks,
             List<LoadBalancers.Route> current) {
         String name = Keys.fold(service);
@@ -196,6 +239,14 @@ final class ServiceEvaluator {
                     Symptom.outage(Subject.SERVICE, name)
                             .withTiming(isPast ? Timing.PAST : Timing.CONTINUOUS));
         }
+        Map<String, Timing> backends = new TreeMap<>();
+        failing.forEach(route -> backends.put(route.backend().key(), Timing.PAST));
+        Stream.concat(
+                        unavailable.stream().filter(route -> !route.backend().hasFailedOver()),
+                        failing.stream().filter(route -> !route.hasOnlyPastFailures()))
+                .forEach(route -> backends.put(route.backend().key(), Timing.CONTINUOUS));
+        backends.forEach((key, timing) ->
+                symptoms.add(new Symptom(Subject.SERVICE, name, key, true, timing)));
         if (current.stream().anyMatch(route -> route.backend().hasRequestRisk())) {
             symptoms.add(Symptom.risk(Subject.SERVICE, name, "requests"));
         }
@@ -264,40 +315,45 @@ final class ServiceEvaluator {
     /** Returns null if the load balancers have no problem with the service. */
     private static @Nullable Verdict byHaproxy(
             List<LoadBalancers.Route> routes, List<LoadBalancers.Route> current) {
-        for (LoadBalancers.Route route : current) {
-            Backend backend = route.backend();
-            if (backend.isUnavailable() && !isUnused(route, current)) {
-                String detail =
-                        "HAProxy on %s has no available instance%s%s"
-                                .formatted(
-                                        route.balancer().node(),
-                                        HealthMessages.inBackend(backend),
-                                        backend.differences().isEmpty()
-                                                ? " (the backend selects no passing instance)"
-                                                : HealthMessages.firstDifference(backend));
-                return new Verdict(
-                        DOWN,
-                        Kind.INSTANCES_UNREACHABLE,
-                        "HAProxy has no available instance",
-                        detail,
-                        backend.failingSince());
-            }
-        }
-        LoadBalancers.Route failing =
+        List<LoadBalancers.Route> unavailable = unavailable(current);
+        List<LoadBalancers.Route> failing =
                 current.stream()
                         .filter(route -> route.backend().failedPercent() > 0)
-                        .max(
+                        .sorted(
                                 Comparator.comparing((LoadBalancers.Route route) ->
                                                 route.backend().hasRequestOutage())
-                                        .thenComparingInt(route -> route.backend().failedPercent()))
-                        .orElse(null);
-        if (failing != null) {
-            Backend backend = failing.backend();
+                                        .thenComparingInt(route -> route.backend().failedPercent())
+                                        .reversed())
+                        .toList();
+        Map<String, String> details = new LinkedHashMap<>();
+        for (LoadBalancers.Route route : unavailable) {
+            details.putIfAbsent(
+                    route.backend().key(),
+                    HealthMessages.noInstance(route.balancer().node(), route.backend()));
+        }
+        for (LoadBalancers.Route route : failing) {
+            if (details.isEmpty() || route.backend().hasRequestOutage()) {
+                details.putIfAbsent(
+                        route.backend().key(),
+                        HealthMessages.failingRequests(route.balancer().node(), route.backend()));
+            }
+        }
+        String detail = String.join("; ", details.values());
+        if (!unavailable.isEmpty()) {
+            return new Verdict(
+                    DOWN,
+                    Kind.INSTANCES_UNREACHABLE,
+                    "HAProxy has no available instance",
+                    detail,
+                    unavailable.getFirst().backend().failingSince());
+        }
+        if (!failing.isEmpty()) {
+            Backend backend = failing.getFirst().backend();
             return new Verdict(
                     backend.hasRequestOutage() ? DOWN : DEGRADED,
                     Kind.REQUESTS_FAILING,
                     HealthMessages.failureRate(backend) + " are failing",
-                    HealthMessages.failingRequests(failing.balancer().node(), backend),
+                    detail,
                     backend.failingSince());
         }
         if (routes.isEmpty() || routes.stream().anyMatch(route -> route.balancer().isServing())) {
@@ -378,6 +434,7 @@ final class ServiceEvaluator {
                         List.of(),
                         balancers.backendKeys(name));
         boolean isNew = health == DOWN && isNew(name, !leftWithNode);
+        boolean isOutage = health == DOWN && !isNew;
         return new Service(
                 absent,
                 absent,
@@ -387,7 +444,12 @@ final class ServiceEvaluator {
                 List.of(),
                 departedNode,
                 Set.of(),
-                symptoms(name, health == DOWN && !isNew, List.of(failureId(name)), routes));
+                symptoms(
+                        name,
+                        isOutage,
+                        isOutage ? routes : List.of(),
+                        List.of(failureId(name)),
+                        routes));
     }
 
     /** Returns whether the history says that the current disappearance was dismissed or expired. */

@@ -12,6 +12,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -376,6 +377,52 @@ class HealthEvaluatorTest {
                         problemAfterReport(
                                 "\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
                 .startsWith("HAProxy on lb is out of sync: ");
+    }
+
+    @Test
+    void describesEachFailingBackendOfAService() {
+        register("web@a=passing");
+        problemAfterReport(
+                "",
+                """
+                {"key":"live","service":"web","up":1,"failedPercent":100,"failureImpact":"outage"},
+                {"key":"test","service":"web","up":0,"differences":[{"state":"down"}]},
+                {"key":"fine","service":"web","up":1}
+                """);
+
+        assertThat(webState().detail())
+                .isEqualTo(
+                        "HAProxy on lb has no available instance in backend test; all requests through HAProxy on lb are failing in backend live");
+        assertThat(backendsWithOutage()).containsExactly("live", "test");
+    }
+
+    /** HAProxy has not noticed the failure yet, and the backend "empty" selects no instance. */
+    @ParameterizedTest
+    @CsvSource({
+        "web@a=critical, used empty, used",
+        "web@a=critical, empty, empty",
+        "a=critical, used empty, empty used"
+    })
+    void outageOfWholeServiceIncludesItsBackends(String failure, String backends, String expected) {
+        register("web@a=passing");
+        register(failure);
+        String row =
+                "{\"key\":\"%s\",\"service\":\"web\",\"published\":true,\"instances\":%d,\"up\":%<d}";
+        problemAfterReport(
+                "",
+                Stream.of(backends.split(" "))
+                        .map(key -> row.formatted(key, key.equals("used") ? 1 : 0))
+                        .collect(Collectors.joining(",")));
+
+        assertThat(backendsWithOutage()).containsExactly(expected.split(" "));
+    }
+
+    private List<String> backendsWithOutage() {
+        return summary().problems().stream()
+                .flatMap(problem -> problem.symptoms().stream())
+                .filter(each -> each.outage() && !each.part().isEmpty())
+                .map(HealthSummary.Symptom::part)
+                .toList();
     }
 
     /** Every combination of independent faults gives exactly the problems of its faults. */
