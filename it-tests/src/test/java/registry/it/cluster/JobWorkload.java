@@ -132,7 +132,8 @@ final class JobWorkload {
                     "{\"Node\": \"%s\", \"ServiceID\": \"%s\"}".formatted(job.name(), service));
         }
         for (String path : List.of("token/" + job.accessor(), "policy/" + job.policy())) {
-            requireOk(agent.send("DELETE", "/v1/acl/" + path, ""));
+            Response response = agent.send("DELETE", "/v1/acl/" + path, "");
+            assertThat(response.status()).as("DELETE %s: %s", path, response.text()).isEqualTo(200);
         }
     }
 
@@ -145,14 +146,8 @@ final class JobWorkload {
     private static Response send(Node agent, String secret, String request, String body)
             throws IOException, InterruptedException {
         String[] parts = request.split(" ");
-        return requireOk(agent.sendAs(secret, parts[0], parts[1], body));
-    }
-
-    /** Returns a successful response. Throws an {@link AssertionError} for any other. */
-    static Response requireOk(Response response) {
-        if (!response.isOk()) {
-            throw new AssertionError(response.status() + " " + response.text());
-        }
+        Response response = agent.sendAs(secret, parts[0], parts[1], body);
+        assertThat(response.status()).as("%s: %s", request, response.text()).isEqualTo(200);
         return response;
     }
 }

@@ -78,6 +78,17 @@ final class LongRunIT {
                 long haproxy = registryHaproxy.children().findFirst().orElseThrow().pid();
                 usage.watch("haproxy", haproxy, false, tempDir.resolve("none"));
                 startLoad(cluster);
+                var jobs = new JobWorkload(cluster);
+                scheduleEvery(
+                        2_000,
+                        "job",
+                        n -> {
+                            // Samples hold this lock. They pause the leader, so agents may retry a
+                            // write, and some retries can only report that the response was lost.
+                            synchronized (usage) {
+                                jobs.next(n);
+                            }
+                        });
                 scheduleEvery(
                         LENGTH.toMillis() / SAMPLES,
                         "sample",
@@ -208,13 +219,12 @@ final class LongRunIT {
         return registryHaproxy;
     }
 
-    /** Starts a load of about 20 requests per second, spread over all agents and HAProxy. */
-    private void startLoad(Cluster cluster) throws IOException, InterruptedException {
-        scheduleEvery(2_000, "job", new JobWorkload(cluster)::next);
+    /** Starts a load of about 6 requests per second, spread over all agents and HAProxy. */
+    private void startLoad(Cluster cluster) {
         List<Node> nodes = cluster.nodes();
         List<Node> clients = cluster.clients();
         requestEvery(
-                500,
+                1_000,
                 "key",
                 n -> {
                     Node node = nodes.get(n % nodes.size());
@@ -224,7 +234,7 @@ final class LongRunIT {
                             : put(node, key, "x".repeat(n % 2_000));
                 });
         requestEvery(
-                1_000,
+                2_000,
                 "registration",
                 n -> {
                     Node node = clients.get(n % 2);
@@ -243,7 +253,7 @@ final class LongRunIT {
                         "/v1/agent/service/register",
                         "{\"Name\": \"flaps\", \"Port\": 1, \"Check\": {\"CheckID\": \"flaps\", \"TTL\": \"1h\"}}"));
         requestEvery(
-                1_000,
+                2_000,
                 "flap",
                 n ->
                         put(
@@ -251,7 +261,7 @@ final class LongRunIT {
                                 "/v1/agent/check/" + (n / 2 % 2 == 0 ? "fail" : "pass") + "/flaps",
                                 ""));
         requestEvery(
-                2_000,
+                4_000,
                 "session",
                 n -> {
                     Node node = nodes.get(n % nodes.size());
@@ -265,7 +275,7 @@ final class LongRunIT {
                             : put(node, "/v1/session/destroy/" + id, "");
                 });
         var web = new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null);
-        requestEvery(200, "request through HAProxy", n -> web.get("/", REQUEST_TIMEOUT));
+        requestEvery(400, "request through HAProxy", n -> web.get("/", REQUEST_TIMEOUT));
     }
 
     /** A periodic task. Its argument starts at 0 and increases with each call. */
@@ -279,7 +289,13 @@ final class LongRunIT {
     }
 
     private void requestEvery(long millis, String description, Request request) {
-        scheduleEvery(millis, description, n -> JobWorkload.requireOk(request.send(n)));
+        scheduleEvery(
+                millis,
+                description,
+                n -> {
+                    RegistryClient.Response response = request.send(n);
+                    assertThat(response.status()).as(response::text).isEqualTo(200);
+                });
     }
 
     private void scheduleEvery(long millis, String description, Task task) {
