@@ -28,7 +28,8 @@ final class LockSession implements AutoCloseable {
      */
     private static final Duration TTL = Duration.ofSeconds(15);
 
-    private static final Duration RENEWAL_INTERVAL = Duration.ofSeconds(3);
+    /** The time between renewals, and the timeout of each request. */
+    static final Duration RENEWAL_INTERVAL = Duration.ofSeconds(3);
 
     /** The time between SIGTERM and SIGKILL when the child process is terminated. */
     static final Duration KILL_GRACE_PERIOD = Duration.ofSeconds(5);
@@ -98,11 +99,15 @@ final class LockSession implements AutoCloseable {
 
     private void renew() {
         try {
+            long startNanos = lastRenewalNanos;
+            boolean succeeded = true;
             while (!ended) {
-                Thread.sleep(RENEWAL_INTERVAL);
-                long startNanos = System.nanoTime();
+                Duration elapsed = Duration.ofNanos(System.nanoTime() - startNanos);
+                Thread.sleep(renewalDelay(succeeded, elapsed));
+                startNanos = System.nanoTime();
                 Response response = tryToSend("renew");
-                if (response != null && response.status() == 200) {
+                succeeded = response != null && response.status() == 200;
+                if (succeeded) {
                     lastRenewalNanos = startNanos;
                 }
                 if (response != null && response.status() == 404) {
@@ -112,6 +117,15 @@ final class LockSession implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /**
+     * Returns how long to wait before the next renewal. The time that the previous request took is
+     * subtracted, because it also counts toward {@code RENEWAL_TIMEOUT}.
+     */
+    static Duration renewalDelay(boolean succeeded, Duration elapsed) {
+        Duration delay = (succeeded ? RENEWAL_INTERVAL : RETRY_DELAY).minus(elapsed);
+        return delay.isNegative() ? Duration.ZERO : delay;
     }
 
     /**

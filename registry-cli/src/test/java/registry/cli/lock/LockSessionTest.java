@@ -1,16 +1,41 @@
 package registry.cli.lock;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.cli.CommandLine;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.Terminal;
 
 class LockSessionTest {
+    /** Requests fail immediately, slowly, or when they time out. */
+    @ParameterizedTest
+    @ValueSource(longs = {0, 500, 1_500, 3_000})
+    void renewsInTimeAfterAnyOutageOfLessThanFiveSeconds(long failureMillis) {
+        for (long start = 0; start <= LockSession.RENEWAL_INTERVAL.toMillis(); start += 100) {
+            long end = start + 4_900;
+            long lastRenewal = 0;
+            long now = LockSession.renewalDelay(true, Duration.ZERO).toMillis();
+            while (now < end) {
+                boolean succeeded = now < start;
+                lastRenewal = succeeded ? now : lastRenewal;
+                Duration elapsed =
+                        Duration.ofMillis(succeeded ? 0 : Math.min(failureMillis, end - now));
+                now += elapsed.plus(LockSession.renewalDelay(succeeded, elapsed)).toMillis();
+            }
+            assertThat(Duration.ofMillis(now - lastRenewal))
+                    .as("time between renewals around an outage that starts at %d ms", start)
+                    .isLessThan(LockSession.RENEWAL_TIMEOUT);
+        }
+    }
+
     /**
      * The renewal timeout is measured from the last renewal, not from the moment the lock is
      * acquired.
