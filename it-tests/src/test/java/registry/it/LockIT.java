@@ -148,6 +148,34 @@ final class LockIT {
     }
 
     /**
+     * The script's signal handler outlives the shell that started the script, and then starts a
+     * process that does not exit by itself.
+     */
+    @Test
+    void givesDescendantsTheGracePeriodAndThenKillsThem() throws Exception {
+        Path pid = directory.resolve("pid");
+        Path script =
+                Files.writeString(
+                        directory.resolve("job.sh"),
+                        """
+                        trap 'sleep 0.5; sleep 300 & echo $! > %2$s; echo saved >> %1$s; wait' TERM
+                        sleep 300 &
+                        echo in >> %1$s
+                        wait
+                        """
+                                .formatted(trace(), pid));
+        Process holder = lock("li/grace", "sh %s; echo next >> %s".formatted(script, trace()));
+        await().until(() -> Files.exists(trace()));
+
+        agent.send("PUT", "/v1/session/destroy/" + holderSession("li/grace"), "");
+
+        assertThat(awaitExit(holder)).as(output()).isZero();
+        assertThat(Files.readAllLines(trace())).containsExactly("in", "saved");
+        long startedLate = Long.parseLong(Files.readString(pid).strip());
+        await().until(() -> ProcessHandle.of(startedLate).isEmpty());
+    }
+
+    /**
      * The child process must be terminated if the session cannot be renewed. The servers may
      * already have released the lock, for example if the agent is cut off from them.
      */

@@ -209,7 +209,7 @@ public final class LockCommand {
             return 0;
         } finally {
             watches.forEach(Thread::interrupt);
-            processTree(child).forEach(ProcessHandle::destroyForcibly);
+            processTree(child.toHandle()).forEach(ProcessHandle::destroyForcibly);
         }
     }
 
@@ -237,21 +237,32 @@ public final class LockCommand {
 
     private void terminate(Process child) throws InterruptedException {
         printVerbose("Terminating child pid " + child.pid());
-        List<ProcessHandle> processes = processTree(child).toList();
+        List<ProcessHandle> processes = processTree(child.toHandle()).toList();
         processes.forEach(ProcessHandle::destroy);
-        if (!child.waitFor(LockSession.KILL_GRACE_PERIOD.toMillis(), TimeUnit.MILLISECONDS)) {
+        // A shell exits immediately, while the program that it started may still be cleaning up.
+        CompletableFuture<?>[] exits =
+                processes.stream().map(ProcessHandle::onExit).toArray(CompletableFuture<?>[]::new);
+        try {
+            CompletableFuture.allOf(exits)
+                    .get(LockSession.KILL_GRACE_PERIOD.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
             printVerbose("Child did not exit after grace period");
+        } finally {
+            // Include the processes that were started during the grace period.
+            processes.stream()
+                    .filter(ProcessHandle::isAlive)
+                    .flatMap(LockCommand::processTree)
+                    .forEach(ProcessHandle::destroyForcibly);
         }
-        processes.forEach(ProcessHandle::destroyForcibly);
         child.waitFor();
     }
 
     /**
-     * Returns the child and its descendants. The descendants are included because killing a shell
-     * does not kill its children.
+     * Returns a process and its descendants, because killing a shell does not kill its children.
+     * The process comes first, so that a shell cannot start its next command when a child exits.
      */
-    private static Stream<ProcessHandle> processTree(Process child) {
-        return Stream.concat(child.descendants(), Stream.of(child.toHandle()));
+    private static Stream<ProcessHandle> processTree(ProcessHandle process) {
+        return Stream.concat(Stream.of(process), process.descendants());
     }
 
     private void printVerbose(String line) {
