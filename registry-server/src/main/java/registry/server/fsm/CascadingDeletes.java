@@ -18,6 +18,7 @@ import registry.server.state.Tx;
  *   <li>A check that becomes critical or is removed invalidates the sessions bound to it. A result
  *       that is only outdated does not, because those sessions have opted out of serfHealth.
  *   <li>A node that its agent has renamed keeps its sessions.
+ *   <li>Sessions follow a change in the capitalization of their node's name.
  *   <li>A removed node invalidates its sessions and loses its token binding.
  *   <li>An invalidated session releases its locks and deletes its prepared queries. If the
  *       session's behavior is {@code delete}, the locked keys are deleted.
@@ -38,6 +39,14 @@ final class CascadingDeletes {
                         && !renamed.node().equalsIgnoreCase(old.node())
                         && CatalogTable.hasSerfHealth(tx, renamed.node())) {
                     SessionTable.moveToNode(tx, old.node(), renamed.node());
+                }
+            }
+        }
+        for (Tx.Change<?> overwritten : List.copyOf(tx.overwritten())) {
+            if (overwritten.row() instanceof Node old) {
+                String name = CatalogTable.storedNodeName(tx, old.node());
+                if (!name.equals(old.node())) {
+                    SessionTable.moveToNode(tx, old.node(), name);
                 }
             }
         }

@@ -29,7 +29,10 @@ public sealed interface SessionOp<R> extends Op<R> {
             SessionTable.checks(session).forEach(id -> requireHealthy(tx, id));
             // The command is idempotent: a duplicate proposal leaves the session unchanged.
             if (!SessionTable.exists(tx, session.id())) {
-                Session created = session.withIndexes(tx.index(), tx.index());
+                // Use the catalog's capitalization, because ACL rules are case-sensitive.
+                String node = CatalogTable.storedNodeName(tx, session.node());
+                Session created =
+                        SessionTable.withNode(session, node).withIndexes(tx.index(), tx.index());
                 tx.put(
                         SessionTable.SESSIONS,
                         new SessionRow(created, graceMillis, 0).renewed(tx.time()));

@@ -55,21 +55,24 @@ public final class SessionTable {
         for (SessionRow row :
                 List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(oldName)).values())) {
             Session old = row.session();
-            var moved =
-                    new Session(
-                            old.id(),
-                            old.name(),
-                            newName,
-                            old.lockDelay(),
-                            old.behavior(),
-                            old.ttl(),
-                            old.nodeChecks(),
-                            old.serviceChecks(),
-                            old.createIndex(),
-                            tx.index());
+            Session moved = withNode(old, newName).withIndexes(old.createIndex(), tx.index());
             tx.put(SESSIONS, new SessionRow(moved, row.graceMillis(), row.deadline()));
             tx.bumpIndex(SESSIONS.name());
         }
+    }
+
+    static Session withNode(Session session, String node) {
+        return new Session(
+                session.id(),
+                session.name(),
+                node,
+                session.lockDelay(),
+                session.behavior(),
+                session.ttl(),
+                session.nodeChecks(),
+                session.serviceChecks(),
+                session.createIndex(),
+                session.modifyIndex());
     }
 
     /** Invalidates the sessions bound to a check that has become critical or was removed. */

@@ -88,6 +88,18 @@ class SessionEndpointTest {
         assertThat(created[0].nodeChecks()).isEqualTo(words(expected));
     }
 
+    /** The name in a session determines which tokens may read it. */
+    @Test
+    void sessionHasNodeNameAsCapitalizedInCatalog() {
+        String id =
+                test.createSession(new Session("", "", "X", 0, "", "", List.of("c"), null, 0, 0));
+        assertThat(test.text("GET /v1/session/info/", id)).contains("\"Node\":\"x\"");
+
+        test.register("{\"Node\":\"X\",\"Address\":\"10.0.0.1\"}");
+
+        assertThat(test.text("GET /v1/session/info/", id)).contains("\"Node\":\"X\"");
+    }
+
     private static List<String> words(String text) {
         return text.isEmpty() ? List.of() : List.of(text.split(" "));
     }
