@@ -233,7 +233,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     private static String id(ServerRequest request) {
         String id = request.name("session");
         Keys.requireUuid(id, "failed session lookup");
-        return id;
+        return Keys.fold(id);
     }
 
     /**

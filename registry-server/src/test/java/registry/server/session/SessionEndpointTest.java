@@ -9,6 +9,7 @@ import static registry.testsupport.Waits.awaitWakeUp;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -98,6 +99,13 @@ class SessionEndpointTest {
         test.register("{\"Node\":\"X\",\"Address\":\"10.0.0.1\"}");
 
         assertThat(test.text("GET /v1/session/info/", id)).contains("\"Node\":\"X\"");
+    }
+
+    @Test
+    void destroysSessionByUppercaseId() {
+        String id = create("", "", 0);
+        test.session("destroy", id.toUpperCase(Locale.ROOT));
+        assertThat(exists(id)).isFalse();
     }
 
     private static List<String> words(String text) {
