@@ -44,6 +44,10 @@ final class PolicyGenerator {
 
     private final Random random;
     private final String mainResource;
+
+    /** Whether the policies have only repetition and nesting, so that no other form hides a bug. */
+    private final boolean isPlain;
+
     private final boolean capitalizesLevels;
     private final Set<Stricter> stricter = EnumSet.noneOf(Stricter.class);
     private final Set<String> stricterResources = new HashSet<>();
@@ -53,7 +57,8 @@ final class PolicyGenerator {
     PolicyGenerator(Random random) {
         this.random = random;
         mainResource = random.nextBoolean() ? "key" : pick(NAMED_RESOURCES);
-        capitalizesLevels = oneIn(3);
+        isPlain = oneIn(3);
+        capitalizesLevels = !isPlain && random.nextBoolean();
     }
 
     /** Returns the cases that occur in the policies so far. */
@@ -68,9 +73,9 @@ final class PolicyGenerator {
 
     String policy() {
         isJson = random.nextBoolean();
-        List<String> items = several(6, this::item);
+        List<String> items = several(6, () -> isPlain ? rules(mainResource) : item());
         String text = isJson ? object(items) : String.join(pick(List.of("\n", "\r\n", " ")), items);
-        return oneIn(8) ? damage(text) : text;
+        return rarely(6) ? damage(text) : text;
     }
 
     private String item() {
@@ -120,14 +125,14 @@ final class PolicyGenerator {
         do {
             items.add(attribute("policy", level(resource)));
         } while (oneIn(6));
-        if (resource.equals("service") && oneIn(3)) {
+        if (resource.equals("service") && rarely(3)) {
             items.add(attribute("intentions", oneIn(2) ? empty() : "\"write\""));
         }
-        if (oneIn(12)) {
+        if (rarely(12)) {
             String code = isJson ? "\"main = rule { true }\"" : "<<-END\n}\nEND\n  END\n";
             items.addFirst(attribute("sentinel", object(List.of(attribute("code", code)))));
         }
-        if (oneIn(80)) {
+        if (rarely(80)) {
             items.add(unknownName());
         }
         return object(items);
@@ -138,7 +143,7 @@ final class PolicyGenerator {
                 resource.equals("key") && oneIn(5)
                         ? "list"
                         : pick(List.of("read", "write", "deny"));
-        if (oneIn(200)) {
+        if (rarely(200)) {
             return pick(List.of("\"list\"", "\"all\"", "1", "true", "[]", empty()));
         }
         if (!capitalizesLevels || random.nextBoolean()) {
@@ -171,7 +176,7 @@ final class PolicyGenerator {
     private String keyword(String name) {
         // Go ignores the difference between these letters and the Kelvin sign or the long s.
         String folded = name.replace('k', '\u212a').replace('s', '\u017f');
-        String text = oneIn(5) ? capitalize(name) : oneIn(30) ? folded : name;
+        String text = rarely(5) ? capitalize(name) : rarely(30) ? folded : name;
         return isJson || oneIn(10) ? quote(text) : text;
     }
 
@@ -192,7 +197,7 @@ final class PolicyGenerator {
     private String object(List<String> items) {
         String separator = isJson ? ", " : pick(List.of(" ", ", ", "\n", " # }\n", " /* } */ "));
         return items.stream()
-                .collect(Collectors.joining(separator, "{", oneIn(10) ? separator + "}" : "}"));
+                .collect(Collectors.joining(separator, "{", rarely(10) ? separator + "}" : "}"));
     }
 
     /** Removes or repeats a punctuation mark, or inserts another one before it. */
@@ -216,6 +221,11 @@ final class PolicyGenerator {
 
     private static String quote(String text) {
         return '"' + text + '"';
+    }
+
+    /** Decides whether to use an unusual form. */
+    private boolean rarely(int count) {
+        return !isPlain && oneIn(count);
     }
 
     private boolean oneIn(int count) {
