@@ -115,7 +115,7 @@ final class LocalChecks implements AutoCloseable {
      *
      * @param change modifies the tables. It is called under the {@link LocalTables} lock, and
      *     returns null if there is nothing to change.
-     * @param rows the database writes other than those for checks, to which {@code change} may add
+     * @param rows the database writes for services, to which {@code change} may add
      * @return null if nothing was changed
      */
     @Nullable Applied change(Supplier<@Nullable ChangeSet> change, LocalStore.Changes rows) {

@@ -425,6 +425,30 @@ class CatalogSyncTest {
     }
 
     @Test
+    void failingNodeCheckDoesNotHoldBackServiceWhenAgentTokenIsDenied() throws Exception {
+        servers.denyReads();
+        servers.denyNodeUpdates();
+        LocalState state = open(files(Checks.ttl("node", TTL)));
+
+        state.addService(
+                ALLOW_ALL, service("web", "web").with("secret", List.of(), Weights.DEFAULT), false);
+
+        LocalFixture.await(() -> assertThat(servers.services("n1")).containsKey("web"));
+    }
+
+    @Test
+    void deletedServiceReturnsTogetherWithItsFailingChecks() throws Exception {
+        LocalState state = open(NO_DEFINITIONS);
+        LocalFixture.await(() -> assertThat(state.nameProblem()).isEmpty());
+        state.addService(ALLOW_ALL, service("web", "web", Checks.ttl("t", TTL)), false);
+        servers.deregisterExternally("n1", "web", "");
+
+        state.addService(ALLOW_ALL, service("web", "web"), false);
+
+        assertThat(servers.status("n1", "t")).isEqualTo("critical");
+    }
+
+    @Test
     void reregistersDeletedServiceWhenCheckIsAdded() throws Exception {
         LocalState state = open(NO_DEFINITIONS);
         state.addService(ALLOW_ALL, service("web", "web", Checks.ttl("t", TTL)), false);

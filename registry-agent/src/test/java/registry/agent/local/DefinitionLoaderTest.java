@@ -195,6 +195,21 @@ class DefinitionLoaderTest {
     }
 
     @Test
+    void shortenedTtlAppliesAcrossARestart() throws Exception {
+        local.state.reload(files(ttl("t")));
+        report("t", "passing");
+        Definitions shortened = files(Checks.ttl("t", Duration.ofSeconds(10)));
+        local.state.reload(shortened);
+        report("t", "passing");
+        local.state.close();
+        clock.advance(Duration.ofMinutes(1));
+
+        local.restart(shortened);
+
+        assertThat(statuses()).containsExactly("t=critical");
+    }
+
+    @Test
     void storesNoSecretOfAFile() {
         local.state.reload(
                 files(

@@ -40,7 +40,7 @@ public final class FakeServers implements ServerClient {
     private boolean denyNodeUpdates;
     private boolean isNameReserved;
     private String failingPrefix;
-    private boolean responsesTooLarge;
+    private ApiException readError;
     private long index = 1;
 
     @Override
@@ -129,8 +129,8 @@ public final class FakeServers implements ServerClient {
         if (leaderAddress().isEmpty()) {
             throw ApiException.noLeader();
         }
-        if (responsesTooLarge) {
-            throw new ApiException(ApiException.Kind.TOO_LARGE, "response too large");
+        if (readError != null) {
+            throw readError;
         }
         return respond(request);
     }
@@ -206,7 +206,12 @@ public final class FakeServers implements ServerClient {
 
     /** Makes reads fail as they do when the node's entries exceed the maximum response size. */
     synchronized void rejectReadsAsTooLarge() {
-        responsesTooLarge = true;
+        readError = new ApiException(ApiException.Kind.TOO_LARGE, "response too large");
+    }
+
+    /** Makes reads fail as they do when the agent's token has been deleted. */
+    synchronized void denyReads() {
+        readError = new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
     }
 
     synchronized void setNameReserved(boolean isReserved) {

@@ -36,7 +36,7 @@ import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
 
 /**
- * Checks what clients see while anti-entropy is at work. After every write, no instance is listed
+ * Checks the catalog while anti-entropy is at work. After every write, no instance is listed
  * as healthier than it has been, on the agent or in the catalog, since no request was in flight.
  * Each change touches several services and the node together, as a reload or a restart does.
  */
