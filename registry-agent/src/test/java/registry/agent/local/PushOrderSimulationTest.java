@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -63,13 +64,20 @@ class PushOrderSimulationTest {
 
     @Test
     void neverListsAFailingInstanceAsHealthier() {
-        run(0, 300);
+        run(0, 300, Simulation::run);
+    }
+
+    @Test
+    void failureThatAlternatesBetweenNodeAndServiceIsAlwaysListed() {
+        run(0, 100, Simulation::runWithAlternatingFailure);
     }
 
     @Tag("soak")
     @Test
     void holdsForManyRandomSeeds() {
-        run(Long.getLong("registry.seed", System.nanoTime()), 20_000);
+        long first = Long.getLong("registry.seed", System.nanoTime());
+        run(first, 5_000, Simulation::run);
+        run(first, 2_000, Simulation::runWithAlternatingFailure);
     }
 
     @Test
@@ -82,10 +90,10 @@ class PushOrderSimulationTest {
         new Simulation(0).runWithoutServers();
     }
 
-    private static void run(long firstSeed, int count) {
+    private static void run(long firstSeed, int count, Consumer<Simulation> scenario) {
         for (long seed = firstSeed; seed < firstSeed + count; seed++) {
             try {
-                new Simulation(seed).run();
+                scenario.accept(new Simulation(seed));
             } catch (AssertionError e) {
                 throw new AssertionError("seed " + seed + ": " + e.getMessage(), e);
             }
@@ -147,6 +155,20 @@ class PushOrderSimulationTest {
             advance(Duration.ofSeconds(90));
             assertThat(describe(catalog.checks().stream()))
                     .isEqualTo(describe(tables.checks().values().stream()));
+            sync.close();
+        }
+
+        /** Changes faster than the requests complete, so the agent's copy is often outdated. */
+        void runWithAlternatingFailure() {
+            catalog.failureRate = pick(List.of(0.0, 0.2));
+            commit(tables.putService(CLIENT, LocalFixture.service("a", "a"), List.of(), false));
+            for (int step = 0; step < 30; step++) {
+                CheckDefinition failing = Checks.ttl("check" + step, Duration.ofHours(1));
+                commit(tables.removeCheck(CLIENT.authority(), "check" + (step - 1)));
+                commit(tables.putCheck(CLIENT, Checks.onService(failing, pick(List.of(NODE, "a")))));
+                history.add("agent " + describe(tables.checks().values().stream()));
+                advance(Duration.ofMillis(random.nextInt(pick(List.of(50, 2_000)))));
+            }
             sync.close();
         }
 

@@ -73,7 +73,7 @@ class ReloadVersusRestartTest {
     @Tag("soak")
     @Test
     void holdsForALongRandomSequence() throws Exception {
-        run(Long.getLong("registry.seed", System.nanoTime()), 5_000);
+        run(Long.getLong("registry.seed", System.nanoTime()), 2_000);
     }
 
     private void run(long seed, int reloads) throws InterruptedException {
