@@ -320,6 +320,10 @@ final class CatalogSync implements AutoCloseable {
             return;
         }
         endPush(push);
+        if (order.isUncertain(push.group())) {
+            // A push without writes ends within a step, which may already have held other groups.
+            loop.wake();
+        }
         order.onPushed(push.group());
         if (!push.skipped().isEmpty()) {
             push.waiters().forEach(waiter -> waiter.complete(false));

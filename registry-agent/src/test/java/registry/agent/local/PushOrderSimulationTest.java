@@ -65,6 +65,7 @@ class PushOrderSimulationTest {
     @Test
     void neverListsAFailingInstanceAsHealthier() {
         run(0, 300, Simulation::run);
+        run(104_223, 1, Simulation::run);
     }
 
     @Test
