@@ -47,18 +47,23 @@ record ChangeSet(
     void finish() {
         created.removeIf(check -> check.removed);
         Map<String, LocalCheck> replaced = new TreeMap<>(LocalTables.ID_ORDER);
+        removed.forEach(old -> replaced.putIfAbsent(old.id(), old));
+        List<LocalCheck> redefined = new ArrayList<>();
+        for (LocalCheck check : created) {
+            LocalCheck sameId = replaced.get(check.id());
+            if (sameId != null && sameId.digest().equals(check.digest())) {
+                replaced.remove(check.id());
+            } else if (check.hasResult) {
+                redefined.add(check);
+            }
+        }
         Map<String, LocalCheck> failingByDigest = new HashMap<>();
-        for (LocalCheck old : removed) {
-            replaced.putIfAbsent(old.id(), old);
+        for (LocalCheck old : replaced.values()) {
             if (Severity.of(old.view) != Severity.PASSING) {
                 failingByDigest.put(old.digest(), old);
             }
         }
-        for (LocalCheck check : created) {
-            LocalCheck sameId = replaced.get(check.id());
-            if (sameId == null || !check.hasResult || sameId.digest().equals(check.digest())) {
-                continue;
-            }
+        for (LocalCheck check : redefined) {
             LocalCheck renumbered = failingByDigest.get(check.digest());
             if (renumbered != null
                     && Severity.of(renumbered.view).isWorseThan(Severity.of(check.view))) {

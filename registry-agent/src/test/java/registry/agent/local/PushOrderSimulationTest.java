@@ -37,9 +37,9 @@ import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
 
 /**
- * Checks the catalog while anti-entropy is at work. After every write, no instance is listed
- * as healthier than it has been, on the agent or in the catalog, since no request was in flight.
- * Each change touches several services and the node together, as a reload or a restart does.
+ * Checks the catalog while anti-entropy is at work. After every write, no instance is listed as
+ * healthier than it has been, on the agent or in the catalog, since no request was in flight. Each
+ * change touches several services and the node together, as a reload or a restart does.
  */
 @Isolated
 class PushOrderSimulationTest {
@@ -166,7 +166,9 @@ class PushOrderSimulationTest {
             for (int step = 0; step < 30; step++) {
                 CheckDefinition failing = Checks.ttl("check" + step, Duration.ofHours(1));
                 commit(tables.removeCheck(CLIENT.authority(), "check" + (step - 1)));
-                commit(tables.putCheck(CLIENT, Checks.onService(failing, pick(List.of(NODE, "a")))));
+                commit(
+                        tables.putCheck(
+                                CLIENT, Checks.onService(failing, pick(List.of(NODE, "a")))));
                 history.add("agent " + describe(tables.checks().values().stream()));
                 advance(Duration.ofMillis(random.nextInt(pick(List.of(50, 2_000)))));
             }
