@@ -29,6 +29,7 @@ import registry.server.fsm.Fsm;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
+import registry.testsupport.FileSyncs;
 
 /**
  * Tests that snapshots are saved when due, and that old ones are deleted only after a new one is
@@ -98,6 +99,15 @@ class SnapshotSchedulerTest {
 
     private static String name(Instant time) {
         return "consul-" + time.getEpochSecond() + "000000000-" + CLUSTER + ".snap";
+    }
+
+    @Test
+    void syncsTheCompleteSnapshotAndThenTheDirectory() throws Exception {
+        var scheduler = scheduler(store(30, dir, ""));
+
+        assertThat(FileSyncs.during(dir, () -> save(scheduler, 1)))
+                .map(operation -> operation.replaceFirst("consul-.*", "snapshot"))
+                .containsExactly("write snapshot", "sync snapshot", "sync .");
     }
 
     @Test

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.testsupport.FileSyncs;
 
 class DurableFilesTest {
     @TempDir private Path dir;
@@ -29,6 +30,30 @@ class DurableFilesTest {
         assertThat(errorMessageOf(() -> Files.createFile(file.resolve("x"))))
                 .isEqualTo(file + "/x: Not a directory");
         assertThat(DurableFiles.explain(new IOException("broken"))).isEqualTo("broken");
+    }
+
+    @Test
+    void replaceSyncsTheContentAndThenTheDirectory() throws Exception {
+        Path file = Files.writeString(dir.resolve("file"), "old");
+
+        assertThat(FileSyncs.during(dir, () -> DurableFiles.replace(file, new byte[] {'n'})))
+                .containsExactly("write file.new", "sync file.new", "sync .");
+        assertThat(file).hasContent("n");
+    }
+
+    @Test
+    void replaceSyncsTheParentOfEachNewDirectory() throws Exception {
+        Path file = dir.resolve("a/b/file");
+
+        assertThat(FileSyncs.during(dir, () -> DurableFiles.replace(file, new byte[1])))
+                .containsExactly(
+                        "sync .", "sync a", "write a/b/file.new", "sync a/b/file.new", "sync a/b");
+    }
+
+    @Test
+    void creatingPrivateDirectorySyncsItsParent() throws Exception {
+        assertThat(FileSyncs.during(dir, () -> PrivateFiles.createDirectory(dir.resolve("a"))))
+                .containsExactly("sync .");
     }
 
     private static String errorMessageOf(ThrowingCallable operation) {

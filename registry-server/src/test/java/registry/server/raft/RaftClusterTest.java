@@ -39,6 +39,7 @@ import registry.common.os.DurableFiles;
 import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.TornStore;
+import registry.testsupport.FileSyncs;
 
 /** Tests a cluster of three servers in one process, with real connections and databases. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -257,7 +258,7 @@ class RaftClusterTest {
     }
 
     @Test
-    void laggingFollowerInstallsSnapshot() throws IOException {
+    void laggingFollowerSyncsAndInstallsSnapshot() throws Exception {
         Member leader = leader();
         Member behind = others(leader).getFirst();
         write(leader, 0, 100);
@@ -265,8 +266,15 @@ class RaftClusterTest {
         writeWithSnapshots(leader, 100, 3100);
         await().until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 200);
         behind.open();
-        behind.start(List.of());
-        await().until(() -> behind.stateMachine.numbers().length == 3100);
+        List<String> operations =
+                FileSyncs.during(
+                        behind.dir.resolve("snapshots"),
+                        () -> {
+                            behind.start(List.of());
+                            await().until(() -> behind.stateMachine.numbers().length == 3100);
+                        });
+
+        assertThat(operations).containsSubsequence("write fetching", "sync fetching", "sync .");
         await().until(() -> leader.stateMachine.numbers().length == 3100);
         assertThat(behind.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
         assertThat(behind.stateMachine.events()).anyMatch(event -> event.startsWith("load "));
@@ -328,6 +336,23 @@ class RaftClusterTest {
 
             await().until(read::isCompletedExceptionally);
         }
+    }
+
+    /** The leader does not know yet that it is alone, and another one may have been elected. */
+    @Test
+    void leaderWithoutFollowersConfirmsNoReadAndAcknowledgesNoWrite() {
+        Member leader = leader();
+        write(leader, 0, 1);
+        others(leader).forEach(Member::stop);
+
+        CompletableFuture<Void> read = leader.consensus.readIndex();
+        CompletableFuture<Object> write =
+                leader.consensus.propose(RecordingStateMachine.command(1, 0));
+
+        await().until(() -> read.isDone() && write.isDone());
+        assertThat(read).isCompletedExceptionally();
+        assertThat(write).isCompletedExceptionally();
+        assertThat(leader.stateMachine.numbers()).doesNotContain(1);
     }
 
     @Test

@@ -25,6 +25,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.rocksdb.FlushOptions;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDB;
+import org.rocksdb.RocksDBException;
+import registry.testsupport.FileSyncs;
 
 class NodeStoreTest {
     @TempDir Path tmp;
@@ -262,6 +264,54 @@ class NodeStoreTest {
                 assertThat(get(store, NodeStore.META, "k")).isEqualTo("new");
             }
             assertThat(data.resolve("replacement")).doesNotExist();
+        }
+    }
+
+    /** {@link TornStore} trusts the {@code sync} argument, so this test asks RocksDB. */
+    @Test
+    void syncsWalExactlyWhenRequested() throws Exception {
+        try (NodeStore store = NodeStore.open(tmp)) {
+            long before = walSyncs(store);
+
+            put(store, NodeStore.META, "k", "synced", true);
+            assertThat(walSyncs(store)).isEqualTo(before + 1);
+            put(store, NodeStore.LOCAL, "k", "unsynced", false);
+            assertThat(walSyncs(store)).isEqualTo(before + 1);
+
+            long mark = store.mark();
+            store.syncTo(mark);
+            assertThat(walSyncs(store)).isEqualTo(before + 2);
+            store.syncTo(mark);
+            assertThat(walSyncs(store)).isEqualTo(before + 2);
+        }
+    }
+
+    private static long walSyncs(NodeStore store) throws RocksDBException {
+        return Long.parseLong(store.db().getMapProperty("rocksdb.dbstats").get("db.wal_syncs"));
+    }
+
+    @Test
+    void openingSyncsNewDirectoriesAndTheWalOfThePreviousProcess() throws Exception {
+        Path data = tmp.resolve("data");
+        assertThat(FileSyncs.during(tmp, () -> NodeStore.open(data).close()))
+                .containsSubsequence("sync .", "sync data/format.new", "sync data")
+                .endsWith("sync data/db", "sync data");
+        try (NodeStore store = NodeStore.open(data)) {
+            put(store, NodeStore.LOCAL, "k", "unsynced", false);
+        }
+
+        assertThat(FileSyncs.during(data, () -> NodeStore.open(data).close()))
+                .anyMatch(operation -> operation.matches("sync db/\\d+\\.log"));
+    }
+
+    @Test
+    void replacingDatabaseSyncsTheDirectoriesAfterEachMove() throws Exception {
+        Path fresh = tmp.resolve("recovering");
+        DataDirectory.open(fresh).close();
+        try (DataDirectory directory = DataDirectory.open(tmp)) {
+            assertThat(FileSyncs.during(tmp, () -> directory.replaceDatabase(fresh)))
+                    .map(operation -> operation.replaceFirst("-.*", ""))
+                    .endsWith("sync damaged", "sync .", "sync .");
         }
     }
 
