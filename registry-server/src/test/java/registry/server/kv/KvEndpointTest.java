@@ -2,11 +2,14 @@ package registry.server.kv;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
@@ -27,6 +30,35 @@ class KvEndpointTest {
         }
         assertThat(test.list("GET /v1/kv/", "", "Key", "recurse"))
                 .containsExactly("B", "a", "\uffee", "\ud83d\ude00");
+    }
+
+    @Test
+    void listsKeysUpToTheFirstSeparatorAfterThePrefix() {
+        List.of("/x", "a/1", "a/b/1", "a/b/2", "c").forEach(key -> test.put(key, ""));
+
+        assertThat(test.text("GET /v1/kv/", "a/b", "keys")).isEqualTo("[\"a/b/1\",\"a/b/2\"]");
+        assertThat(test.text("GET /v1/kv/", "", "keys", "separator=/"))
+                .isEqualTo("[\"/\",\"a/\",\"c\"]");
+        assertThat(test.text("GET /v1/kv/", "a/", "keys", "seperator=/"))
+                .isEqualTo("[\"a/1\",\"a/b/\"]");
+        assertThat(test.get("GET /v1/kv/", "z", "keys").found()).isFalse();
+    }
+
+    /** Ignoring one of the two parameters would turn a conditional write into another one. */
+    @ParameterizedTest
+    @CsvSource({
+        "PUT, cas, acquire",
+        "PUT, cas, release",
+        "PUT, acquire, release",
+        "DELETE, cas, recurse"
+    })
+    void rejectsConflictingParameters(String method, String one, String other) {
+        var request =
+                TestServer.query(
+                        method + " /v1/kv/", "k", 0, Duration.ZERO, one + "=1", other + "=1");
+
+        assertThatThrownBy(() -> test.server.call(request))
+                .hasMessageContainingAll("Conflicting flags", one + "=1", other + "=1");
     }
 
     @Test

@@ -1,0 +1,131 @@
+package registry.server.txn;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import registry.api.json.Json;
+import registry.rpc.ServerRequest;
+import registry.server.TestServer;
+
+/** Tests the transaction verbs for nodes, services and checks. */
+class TxnCatalogTest {
+    /** An operation whose placeholders are the verb, the modify index and a value to store. */
+    enum Kind {
+        NODE("{'Node':{'Verb':'%s','Node':{'Node':'x','ModifyIndex':%d,'Address':'%s'}}}"),
+        SERVICE(
+                "{'Service':{'Verb':'%s','Node':'n','Service':{'ID':'x','Service':'x','ModifyIndex':%d,'Address':'%s'}}}"),
+        CHECK(
+                "{'Check':{'Verb':'%s','Check':{'Node':'n','CheckID':'x','Name':'x','ModifyIndex':%d,'Notes':'%s'}}}");
+
+        private final String template;
+
+        Kind(String template) {
+            this.template = template;
+        }
+
+        String op(String verb, long index, String value) {
+            return template.formatted(verb, index, value);
+        }
+    }
+
+    @AutoClose private final TestServer test = new TestServer();
+
+    @BeforeEach
+    void registerNode() {
+        test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void casWritesOnlyAtTheCurrentIndex(Kind kind) throws Exception {
+        assertFails(kind.op("cas", 1, "wrong"), "index is stale");
+        long index = modifyIndex(send(200, kind.op("cas", 0, "first")));
+
+        for (long stale : new long[] {0, index - 1, index + 1}) {
+            assertFails(kind.op("cas", stale, "wrong"), "index is stale");
+        }
+        assertThat(send(200, kind.op("get", 0, "")).toString()).contains("first");
+
+        assertThat(modifyIndex(send(200, kind.op("cas", index, "second")))).isGreaterThan(index);
+        assertThat(send(200, kind.op("get", 0, "")).toString()).contains("second");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void deleteCasDeletesOnlyAtTheCurrentIndex(Kind kind) throws Exception {
+        assertFails(kind.op("delete-cas", 0, ""), "failed to delete");
+        long index = modifyIndex(send(200, kind.op("set", 0, "first")));
+
+        for (long stale : new long[] {0, index - 1, index + 1}) {
+            assertFails(kind.op("delete-cas", stale, ""), "index is stale");
+        }
+        send(200, kind.op("delete-cas", index, ""));
+
+        assertFails(kind.op("get", 0, ""), "doesn't exist");
+        assertThat(test.list("GET /v1/catalog/nodes", "", "Node")).contains("n");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void failedOperationRollsBackWriteAndDeletion(Kind kind) throws Exception {
+        String failing = "{'KV':{'Verb':'check-index','Key':'absent'}}";
+        send(200, kind.op("set", 0, "first"));
+
+        assertFails(kind.op("set", 0, "wrong") + "," + failing, "doesn't exist");
+        assertFails(kind.op("delete", 0, "") + "," + failing, "doesn't exist");
+        assertFails(kind.op("delete", 0, "") + "," + kind.op("purge", 0, ""), "unknown");
+
+        assertThat(send(200, kind.op("get", 0, "")).toString()).contains("first");
+        send(200, kind.op("delete", 0, ""));
+        assertFails(kind.op("get", 0, ""), "doesn't exist");
+    }
+
+    @Test
+    void deletionWithoutIdKeepsTheNode() throws Exception {
+        send(200, "{'Service':{'Verb':'delete','Node':'n','Service':{}}}");
+        send(200, "{'Check':{'Verb':'delete','Check':{'Node':'n'}}}");
+
+        assertThat(test.list("GET /v1/catalog/nodes", "", "Node")).contains("n");
+    }
+
+    @Test
+    void deletesNodeByIdRatherThanByName() throws Exception {
+        String id = "11111111-2222-3333-4444-555555555555";
+        send(
+                200,
+                "{'Node':{'Verb':'set','Node':{'ID':'%s','Node':'x','Address':'a'}}}"
+                        .formatted(id));
+
+        send(200, "{'Node':{'Verb':'delete','Node':{'ID':'%s','Node':'n'}}}".formatted(id));
+
+        assertThat(test.list("GET /v1/catalog/nodes", "", "Node"))
+                .contains("n")
+                .doesNotContain("x");
+    }
+
+    private void assertFails(String ops, String error) throws InterruptedException {
+        assertThat(send(409, ops).path("Errors").findValuesAsText("What"))
+                .singleElement()
+                .asString()
+                .contains(error);
+    }
+
+    private static long modifyIndex(JsonNode result) {
+        return result.findValue("ModifyIndex").asLong();
+    }
+
+    private JsonNode send(int expectedStatus, String ops) throws InterruptedException {
+        byte[] body = ("{'Ops':[" + ops + "]}").replace('\'', '"').getBytes(UTF_8);
+        var route = ops.contains("'get'") ? TxnEndpoint.READ : TxnEndpoint.APPLY;
+        var response = test.server.call(ServerRequest.of(route).withBody(body));
+        JsonNode result = Json.tree(response.body());
+        assertThat(response.status()).as("%s: %s", ops, result).isEqualTo(expectedStatus);
+        return result;
+    }
+}
