@@ -1,6 +1,7 @@
 # Run `make help` for a list of targets. Requires JDK 25 or later and Maven 3.8 or later.
 #   M=registry-server   build only this module and its dependencies (lint, fmt)
-#   T=KvEndpointTest    run only this test class or pattern (unit, it, soak, fuzz)
+#   T=KvEndpointTest    run only this test class or pattern (unit, it, soak, fuzz, mutation)
+#   P=registry.server.kv  the package or class to mutate (mutation)
 #   SEED=N              repeat the random choices of an earlier run (soak, fuzz)
 #   MINUTES=20          run each soak test for this long instead of one minute, and each fuzz target for a quarter of it
 #   SITES=2             start two datacenters (run)
@@ -51,7 +52,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-rest verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test verify verify-rest verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz mutation dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -137,6 +138,9 @@ fuzz: build ## fuzz the decoders with Jazzer; part of soak
 	@echo "SEED=$(SEED)"
 	@$(MVN) -pl registry-agent -am test-compile
 	@$(FUZZ) $(T)
+
+mutation: ## list the planted bugs that the fast unit tests miss: P=registry.server.kv
+	@dev/test/mutation.py '$(P)' '$(T)' $(MVN)
 
 bench: build ## benchmark registry beside Consul
 	@dev/bench/bench.py

@@ -557,6 +557,37 @@
         </pluginManagement>
       </build>
     </profile>
+    <!-- The profile for `make mutation`. PIT takes its JVM options and excluded tags from Surefire's configuration. -->
+    <profile>
+      <id>mutation</id>
+      <properties>
+        <enforcer.skip>true</enforcer.skip>
+        <registry.excludedGroups>verify,soak,bench</registry.excludedGroups>
+      </properties>
+      <build>
+        <directory>${project.basedir}/target/mutation</directory>
+        <plugins>
+          <plugin>
+            <groupId>org.pitest</groupId>
+            <artifactId>pitest-maven</artifactId>
+            <version>1.30.2</version>
+            <configuration>
+              <!-- The build includes the modules that the selected one depends on. -->
+              <failWhenNoMutations>false</failWhenNoMutations>
+              <reportsDirectory>${maven.multiModuleProjectDirectory}/target/mutation</reportsDirectory>
+              <outputFormats>HTML,XML</outputFormats>
+            </configuration>
+            <dependencies>
+              <dependency>
+                <groupId>org.pitest</groupId>
+                <artifactId>pitest-junit5-plugin</artifactId>
+                <version>1.2.3</version>
+              </dependency>
+            </dependencies>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- The profile for `make unit`. It compiles only one test class, and therefore has its own directory. -->
     <profile>
       <id>unit</id>
