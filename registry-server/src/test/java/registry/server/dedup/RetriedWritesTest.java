@@ -209,5 +209,10 @@ class RetriedWritesTest {
 
         assertThat(first).startsWith("200").contains(id);
         assertThat(send(RETRY, "root", renew)).isEqualTo(first);
+
+        asRoot(() -> test.session("destroy", id));
+        assertThat(send(RETRY, "root", renew))
+                .as("after the session has ended")
+                .contains("not found");
     }
 }

@@ -21,6 +21,8 @@ import registry.server.TestServer;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
 import registry.server.state.State;
+import registry.server.state.StateStore;
+import registry.server.state.StateWatches;
 
 /** Tests when a session is created, when it ends, and when it must not end. */
 class SessionLifecycleTest {
@@ -60,6 +62,19 @@ class SessionLifecycleTest {
         assertThat(ids(state)).containsExactlyInAnyOrder(renewed, withoutTtl);
         state = Fsm.after(state, state.index() + 1, deadline + 20_000, expire);
         assertThat(ids(state)).containsExactly(withoutTtl);
+    }
+
+    /** A new leader has seen no renewal, and has only the replicated deadlines. */
+    @Test
+    void newLeaderConsidersASessionDueOnlyAtItsDeadline() {
+        String id = create("'TTL':'10s'");
+        create("'TTL':''");
+        var store = new StateStore(new StateWatches(_ -> {}));
+        store.replace(test.state());
+        long deadline = store.current().get(SessionTable.SESSIONS, id).deadline();
+
+        assertThat(new SessionTimers(store, () -> deadline - 1).due()).isEmpty();
+        assertThat(new SessionTimers(store, () -> deadline).due()).containsExactly(id);
     }
 
     @Test
@@ -133,6 +148,7 @@ class SessionLifecycleTest {
 
         assertThat(test.list("GET /v1/session/node/", "X", "ID")).containsExactly(id);
         assertThat(test.list("GET /v1/session/node/", "y", "ID")).isEmpty();
+        assertThat(test.list("GET /v1/session/list", "", "ID")).containsExactly(id);
     }
 
     @Test

@@ -1,0 +1,185 @@
+package registry.server.acl;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.json.Json;
+import registry.common.acl.DefaultPolicy;
+import registry.common.acl.Permission;
+import registry.common.acl.Resource;
+import registry.rpc.TokenContext;
+import registry.server.TestServer;
+import registry.server.config.AclConfig;
+import registry.server.fsm.Fsm;
+import registry.server.state.State;
+
+/**
+ * Tests where and for how long a token's permissions apply. The token has a role, whose policy
+ * allows reading keys. In requests, {@code $token}, {@code $role} and {@code $policy} stand for
+ * their IDs.
+ */
+class AclLifecycleTest {
+    private static final String ROOT = "root";
+
+    @TempDir private Path dataDir;
+    @AutoClose private TestServer test;
+    private final StateTokenResolver resolver =
+            new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
+    private final Map<String, String> ids = new HashMap<>();
+    private String secret;
+
+    @BeforeEach
+    void createToken() {
+        test =
+                new TestServer(
+                        dataDir,
+                        AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(ROOT));
+        await().pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(5))
+                .until(() -> AclTables.bySecret(test.state(), ROOT) != null);
+        ids.put("$management", AclTables.MANAGEMENT);
+        ids.put("$unknown", "11111111-2222-3333-4444-555555555555");
+        ids.put("$rules", "key_prefix \\\"\\\" { policy = \\\"read\\\" }");
+        ids.put("$policy", send("PUT policy", "{'Name':'p','Rules':'$rules'}").path("ID").asText());
+        ids.put(
+                "$role",
+                send("PUT role", "{'Name':'r','Policies':[{'Name':'p'}]}").path("ID").asText());
+        JsonNode token = send("PUT token", "{'Roles':[{'Name':'r'}]}");
+        ids.put("$token", token.path("AccessorID").asText());
+        secret = token.path("SecretID").asText();
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            textBlock =
+                    """
+                    PUT token/$token      | {}
+                    PUT role/$role        | {'Name':'r'}
+                    PUT policy/$policy    | {'Name':'p'}
+                    PUT policy/$policy    | {'Name':'p','Rules':'$rules','Datacenters':['dc2']}
+                    DELETE role/$role     | {}
+                    DELETE policy/$policy | {}
+                    """)
+    void revocationReplacesTheCachedPermissions(String request, String body) {
+        assertThat(allows(Permission.read(Resource.KEY, "k"))).isTrue();
+
+        send(request, body);
+
+        assertThat(allows(Permission.read(Resource.KEY, "k"))).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            textBlock =
+                    """
+                    SERVICE | {'ServiceIdentities':[{'ServiceName':'x','Datacenters':['%s']}]}
+                    NODE    | {'NodeIdentities':[{'NodeName':'x','Datacenter':'%s'}]}
+                    SERVICE | {'TemplatedPolicies':[{'TemplateName':'builtin/service','TemplateVariables':{'Name':'x'},'Datacenters':['%s']}]}
+                    """)
+    void identityAppliesOnlyInItsDatacenter(Resource resource, String body) {
+        send("PUT token/$token", body.formatted("dc1"));
+        assertThat(allows(Permission.write(resource, "x"))).isTrue();
+        assertThat(allows(Permission.write(resource, "y"))).isFalse();
+
+        send("PUT token/$token", body.formatted("dc2"));
+        assertThat(allows(Permission.write(resource, "x"))).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            textBlock =
+                    """
+                    PUT token                | {'ExpirationTTL':'59s'}                      | less than 1m0s
+                    PUT token                | {'ExpirationTTL':'24h1s'}                    | more than 24h0m0s
+                    PUT token                | {'AccessorID':'$token'}                      | AccessorID is already in use
+                    PUT token                | {'SecretID':'$secret'}                       | SecretID is already in use
+                    PUT token                | {'Policies':[{'Name':'none'}]}               | No such ACL policy
+                    PUT token/$token         | {'AccessorID':'$unknown'}                    | do not match
+                    PUT token/$token         | {'SecretID':'$unknown'}                      | SecretID is not permitted
+                    PUT token/$token         | {'Local':true}                               | cannot toggle local mode
+                    PUT token/$token         | {'AuthMethod':'m'}                           | Cannot change AuthMethod
+                    PUT token/$token         | {'ExpirationTime':'2100-01-01T00:00:00Z'}    | Cannot change expiration time
+                    PUT token/$token         | {'ServiceIdentities':[{'ServiceName':'a b'}]} | invalid
+                    PUT role/$role           | {'Name':'r','NodeIdentities':[{'NodeName':'a b','Datacenter':'dc1'}]} | invalid
+                    PUT role/$role           | {'Name':'r','ID':'$unknown'}                 | do not match
+                    PUT role/$unknown        | {'Name':'new'}                               | cannot find role
+                    PUT role                 | {'Name':'r'}                                 | already exists
+                    PUT role                 | {'Name':'a b'}                               | invalid Name
+                    PUT policy/$policy       | {'Name':'p','ID':'$unknown'}                 | do not match
+                    PUT policy/$unknown      | {'Name':'new'}                               | cannot find policy
+                    PUT policy               | {'Name':'p'}                                 | already exists
+                    PUT policy               | {'Name':'a b'}                               | invalid Name
+                    PUT policy/$management   | {'Name':'m','Rules':'$rules'}                | Changing the Rules
+                    DELETE policy/$management | {}                                          | not permitted
+                    """)
+    void rejectsInvalidChange(String request, String body, String error) {
+        ids.put("$secret", secret);
+
+        assertThatThrownBy(() -> send(request, body)).hasMessageContaining(error);
+    }
+
+    @Test
+    void tokenExpiresExactlyAtItsDeadlineEvenAfterAnUpdate() {
+        JsonNode token = send("PUT token", "{'ExpirationTTL':'1m'}");
+        String id = token.path("AccessorID").asText();
+        send("PUT token/" + id, "{'Description':'updated'}");
+        State before = test.state();
+        long deadline = before.time() + 60_000;
+
+        assertThat(AclTables.nextDeadline(before)).hasValue(deadline);
+        assertThat(AclTables.expiredTokenIds(before, deadline - 1)).isEmpty();
+        assertThat(AclTables.expiredTokenIds(before, deadline)).containsExactly(id);
+
+        State expired = Fsm.after(before, before.index() + 1, deadline, _ -> true);
+        assertThat(AclTables.bySecret(expired, token.path("SecretID").asText())).isNull();
+        assertThat(AclTables.tokens(expired)).hasSize(AclTables.tokens(before).size() - 1);
+    }
+
+    @Test
+    void needsInitializationOnlyForANewManagementSecret() {
+        assertThat(AclTables.isInitialized(test.state(), ROOT)).isTrue();
+        assertThat(AclTables.isInitialized(test.state(), "")).isTrue();
+        assertThat(AclTables.isInitialized(test.state(), "rotated")).isFalse();
+    }
+
+    private boolean allows(Permission permission) {
+        return resolver.resolve(test.state(), secret).allows(permission);
+    }
+
+    /** Sends a request such as {@code PUT role/$role} with the management token. */
+    private JsonNode send(String request, String body) {
+        String[] parts = substitute(request).split("[ /]");
+        String route = parts[0] + " /v1/acl/" + parts[1] + (parts.length > 2 ? "/" : "");
+        JsonNode json = Json.tree(substitute(body.replace('\'', '"')).getBytes(UTF_8));
+        return TokenContext.as(
+                ROOT, () -> test.write(route, parts.length > 2 ? parts[2] : "", json));
+    }
+
+    private String substitute(String template) {
+        String text = template;
+        for (var id : ids.entrySet()) {
+            text = text.replace(id.getKey(), id.getValue());
+        }
+        return text;
+    }
+}
