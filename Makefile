@@ -89,7 +89,7 @@ verify: test ## run everything that gates a change; installs its programs, and s
 
 # The GitHub workflow runs `test` and each of these targets as a separate job. With -k, make continues after a failed one.
 # Here, `lint` has the lowest priority, so that it uses the CPU time that the tests leave idle while they wait.
-verify-rest:
+verify-rest: test-programs
 	@nice -n 19 $(MAKE) -s lint & lint=$$!; \
 		$(MAKE) -s -j1 verify-unit verify-integration; tests=$$?; \
 		wait $$lint && exit $$tests
