@@ -31,7 +31,8 @@ id() { sed 's/.*"ID":"\([^"]*\)".*/\1/'; }
 agent server 11111111-1111-1111-1111-111111111111 8600 -server -bootstrap-expect=1 \
     -hcl='raft_snapshot_bytes = 2000 acl { enabled = true tokens { initial_management = "'$token'" } }'
 agent client 22222222-2222-2222-2222-222222222222 8610 -retry-join=127.0.0.1:8602 \
-    -hcl='acl { enabled = true tokens { agent = "'$token'" } }'
+    -hcl='acl { enabled = true tokens { agent = "'$token'" config_file_service_registration = "'$token'" } }' \
+    -hcl='service { name = "cache" check { id = "cachettl" ttl = "876000h" } }'
 until curl -s "http://127.0.0.1:8600/v1/health/node/old-client" | grep -q serfHealth; do sleep 0.2; done
 
 {
@@ -39,6 +40,7 @@ until curl -s "http://127.0.0.1:8600/v1/health/node/old-client" | grep -q serfHe
         "TaggedAddresses":{"lan":{"Address":"10.0.0.1","Port":81}},"Weights":{"Passing":3,"Warning":1}}'
     send PUT 8610 agent/service/register '{"Name":"db","Port":5432,"Check":{"CheckID":"dbttl","TTL":"876000h"}}'
     send PUT 8610 agent/check/pass/dbttl ''
+    send PUT 8610 agent/check/pass/cachettl ''
     send PUT 8610 'agent/service/maintenance/db?enable=true&reason=moving' ''
     send PUT 8600 catalog/register '{"Node":"external","Address":"10.9.9.9","NodeMeta":{"external-node":"true"},
         "Service":{"Service":"printer","Port":9100},"Check":{"CheckID":"ping","Name":"ping","Status":"warning","Output":"slow",

@@ -159,6 +159,7 @@ final class EarlierDataIT {
     void clientAgentKeepsItsServicesAndChecks() throws Exception {
         Path data = unpack("0.9.0", "client");
         int[] ports = Ports.free(5);
+        var fileCheck = Map.of("id", "cachettl", "ttl", "876000h");
         try (AgentProcess client =
                 AgentProcess.agent()
                         .with("node_name", "old-client")
@@ -166,6 +167,7 @@ final class EarlierDataIT {
                         .with("server", false)
                         .without("bootstrap_expect")
                         .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("service", Map.of("name", "cache", "check", fileCheck))
                         .dataDir(data)
                         .prepare()) {
             client.spawn();
