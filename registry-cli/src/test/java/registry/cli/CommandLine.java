@@ -36,7 +36,7 @@ public final class CommandLine implements AutoCloseable {
     private boolean isErrTty;
     private volatile String awaitedError = "";
 
-    private record StubResponse(int status, String body) {}
+    private record StubResponse(int status, byte[] body) {}
 
     /** The exit code and output of a command. */
     public record Result(int code, String out, String err) {}
@@ -64,6 +64,10 @@ public final class CommandLine implements AutoCloseable {
      * @param request the request in the form {@code METHOD path?query}
      */
     public CommandLine on(String request, int status, String body) {
+        return on(request, status, body.getBytes(StandardCharsets.UTF_8));
+    }
+
+    CommandLine on(String request, int status, byte[] body) {
         responses.put(request, new StubResponse(status, body));
         return this;
     }
@@ -118,8 +122,11 @@ public final class CommandLine implements AutoCloseable {
             await().until(() -> err.toString(StandardCharsets.UTF_8).contains(awaitedError));
         }
         StubResponse response =
-                responses.getOrDefault(request, new StubResponse(404, "unexpected " + request));
-        byte[] bytes = response.body().getBytes(StandardCharsets.UTF_8);
+                responses.getOrDefault(
+                        request,
+                        new StubResponse(
+                                404, ("unexpected " + request).getBytes(StandardCharsets.UTF_8)));
+        byte[] bytes = response.body();
         exchange.getResponseHeaders().add("X-Consul-Index", "7");
         // A real agent responds with "Connection: close" when the client sends that header. The
         // JDK's server does not, so the stub adds the header itself.

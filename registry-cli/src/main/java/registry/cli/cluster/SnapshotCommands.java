@@ -76,7 +76,7 @@ public final class SnapshotCommands {
             if (format.equals("consul")) {
                 warnings = convertToConsulFormat(partial);
             }
-            Files.move(partial, file, StandardCopyOption.REPLACE_EXISTING);
+            DurableFiles.rename(partial, file);
         } catch (IOException e) {
             throw new CommandException("Error writing snapshot file: " + DurableFiles.explain(e));
         } finally {

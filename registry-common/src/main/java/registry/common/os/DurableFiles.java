@@ -94,6 +94,18 @@ public final class DurableFiles {
     }
 
     /**
+     * Fsyncs a finished file and renames it within its directory. After a crash, the target has
+     * either its old or the new content.
+     */
+    public static void rename(Path source, Path target) throws IOException {
+        try (var channel = FileChannel.open(source, StandardOpenOption.WRITE)) {
+            channel.force(true);
+        }
+        Files.move(source, target, StandardCopyOption.ATOMIC_MOVE);
+        syncDirectory(Objects.requireNonNull(target.toAbsolutePath().getParent()));
+    }
+
+    /**
      * Opens a file for reading. A directory is rejected here, because the JDK would fail on the
      * first read with a message that lacks the path.
      */
