@@ -222,6 +222,10 @@ final class CatalogSync implements AutoCloseable {
                 dirty.remove(group);
             }
         }
+        if (!started) {
+            // Held groups need a read, which is not scheduled yet.
+            releaseHeldWaiters();
+        }
         if (started && writesDuringRead == null && fullSyncDueNanos() - now <= 0) {
             startFullSync(now);
         }
