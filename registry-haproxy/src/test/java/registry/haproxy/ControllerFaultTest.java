@@ -57,6 +57,28 @@ final class ControllerFaultTest extends ControllerFixture {
         }
     }
 
+    @Test
+    void maintenanceRemovesCriticalInstanceThatOnEmptyHasKept() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        start(web(""));
+        awaitServing(20001);
+        registry.putWithCheck("web", "w1", 20001, "service:w1", "critical");
+        await().until(() -> status().contains("\"stale\": true"));
+        awaitServing(20001);
+
+        registry.putRaw(
+                "web",
+                "w1",
+                """
+                {"Node":{"Node":"n1","Address":"127.0.0.1"},
+                 "Service":{"ID":"w1","Service":"web","Port":20001},
+                 "Checks":[{"CheckID":"service:w1","Status":"critical"},
+                           {"CheckID":"_service_maintenance:w1","Status":"critical"}]}
+                """);
+
+        await().until(() -> serving("web").isEmpty());
+    }
+
     /**
      * Two registrations share an address when an instance restarts with a new ID while its old
      * registration is in maintenance.

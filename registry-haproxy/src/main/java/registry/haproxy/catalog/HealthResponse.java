@@ -32,7 +32,7 @@ import registry.haproxy.config.LogSanitizer;
  *     single_writer} service.
  * @param unresolved the host names whose last lookup failed, in alphabetical order
  * @param unselected the addresses of instances that are known to be registered but do not match the
- *     service's selectors
+ *     service's selectors, or are both unhealthy and in maintenance
  * @param skipped the instances with an invalid or duplicate registration, or with an unresolved
  *     host name
  */
@@ -103,7 +103,8 @@ public record HealthResponse(
                     Optional<DesiredServer> server =
                             toDesiredServer(entry, endpoint, name, service);
                     if (server.isEmpty()) {
-                        (hasMeta(entry, service) ? failing : unselected).add(endpoint);
+                        boolean isSelected = hasMeta(entry, service) && !isInMaintenance(entry);
+                        (isSelected ? failing : unselected).add(endpoint);
                     } else if (addresses.held().containsKey(each)) {
                         held.add(server.get().withWeight(0));
                     } else {
@@ -161,6 +162,12 @@ public record HealthResponse(
                         .min(WriterOrder.of(service));
         return Stream.concat(writer.stream(), byValidity.getOrDefault(false, List.of()).stream())
                 .toList();
+    }
+
+    private static boolean isInMaintenance(Entry entry) {
+        return entry.checks().stream()
+                .filter(check -> HealthCheck.isMaintenance(check.checkId()))
+                .anyMatch(check -> check.status().equals(HealthCheck.CRITICAL));
     }
 
     private static boolean isHealthy(Entry entry) {
