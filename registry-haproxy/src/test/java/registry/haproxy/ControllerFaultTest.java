@@ -392,6 +392,21 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001, 20002);
     }
 
+    @Test
+    void stopsHaproxyThatEarlierControllerStarted() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        start(web(""));
+        awaitServing(20001);
+        await().until(() -> masterPid() > 0);
+        controller.detach();
+        start(web(""));
+
+        controller.close();
+        controller = null;
+
+        await().until(() -> !RealHaproxy.isListening(frontend));
+    }
+
     /**
      * The test simulates a full disk by filling a small tmpfs with one file. It is skipped if the
      * tmpfs cannot be mounted.

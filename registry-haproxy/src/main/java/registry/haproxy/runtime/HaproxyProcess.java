@@ -148,6 +148,10 @@ public final class HaproxyProcess implements AutoCloseable {
             closed = true;
             running = handle;
         }
+        if (running == null) {
+            // An HAProxy that has responded since before this process started was never adopted.
+            running = findRunningMaster().orElse(null);
+        }
         if (running == null || !running.isAlive()) {
             return;
         }
