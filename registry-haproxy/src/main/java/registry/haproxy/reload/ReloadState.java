@@ -248,7 +248,7 @@ public final class ReloadState {
             onDisk = wanted;
             rejection = null;
             phase = new Idle();
-        } else if (isRejected(version, now)) {
+        } else if (isRejected(version, now) || (worker == null && hasLoadFailed())) {
             phase = new Idle();
         } else if (phase.equals(new Validated(version))) {
             load(wanted, seen, now);
@@ -354,6 +354,11 @@ public final class ReloadState {
     private void reject(long version, String reason, Duration retryDelay, long now) {
         phase = new Idle();
         rejection = new Rejection(version, reason, retryDelay, now + retryDelay.toNanos());
+    }
+
+    /** Such a failure is retried only by a reload. At a start, it would leave HAProxy down. */
+    private boolean hasLoadFailed() {
+        return rejection != null && rejection.version() == 0;
     }
 
     private boolean isRejected(long version, long now) {

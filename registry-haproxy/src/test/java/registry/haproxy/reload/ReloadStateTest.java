@@ -21,6 +21,7 @@ class ReloadStateTest {
     private boolean slow;
     private boolean loading;
     private boolean failing;
+    private boolean stopped;
     private long listedWorker = 7;
     private long workerPid = 7;
     private long loaded = 1 << 8;
@@ -46,10 +47,10 @@ class ReloadStateTest {
         var written = new ConfigWriter.Written(state.onDisk().version(), null, null);
         var seen =
                 new Observation(
-                        worker,
+                        stopped ? null : worker,
                         previous,
                         true,
-                        loading ? null : processes,
+                        loading || stopped ? null : processes,
                         written,
                         new Observation.Validation(null));
         state = state.next(structure(version), seen, now);
@@ -89,6 +90,19 @@ class ReloadStateTest {
         state = state.withoutRejection();
         stepFor(Duration.ofSeconds(1), VERSION);
         assertThat(requested).isEqualTo(8);
+    }
+
+    @Test
+    void stoppedHaproxyKeepsFileThatItCanLoad() {
+        failing = true;
+        stepFor(Duration.ofSeconds(10), VERSION);
+        stopped = true;
+        stepFor(Duration.ofMinutes(1), VERSION);
+        assertThat(state.onDisk().version()).isEqualTo(loaded);
+        assertThat(state.isIdle()).isTrue();
+        stopped = false;
+        stepFor(Duration.ofSeconds(10), VERSION);
+        assertThat(requested).isEqualTo(2);
     }
 
     /** The master does not respond while it loads thousands of certificates. */
