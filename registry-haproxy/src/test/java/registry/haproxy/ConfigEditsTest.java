@@ -212,6 +212,23 @@ final class ConfigEditsTest extends ControllerFixture {
         apply(entry, Fault.NONE, true);
     }
 
+    @Test
+    @Tag("verify")
+    void restartDuringFailingReloadKeepsRunningConfiguration() throws IOException {
+        begin(Config.of(new Rule("public", "{name}.org/", "v1")));
+        Config promoted =
+                Config.of(
+                        new Rule("public", "{name}.org/", "v2"),
+                        new Rule("public", "{name}.org/api/", "v1"));
+        submit(promoted, Fault.PORT_IN_USE, false);
+        await().until(() -> file().contains("frontend extra") || status().contains("not load"));
+
+        apply(promoted, Fault.PORT_IN_USE, true);
+
+        String address = ":" + instances.get("shopv1#" + generation).port() + " ";
+        await().until(() -> file().contains(address) && !file().contains("frontend extra"));
+    }
+
     private static Config withEntry(String ruleVersion, String entryRoute) {
         return new Config(
                 List.of(new Rule("public", "{name}.org/", ruleVersion)),
@@ -283,19 +300,25 @@ final class ConfigEditsTest extends ControllerFixture {
         var _ = client.scheduleWithFixedDelay(this::checkNextRequest, 0, 5, MILLISECONDS);
     }
 
-    private void apply(Config next, Fault fault, boolean byRestart) throws IOException {
-        synchronized (this) {
-            log.add("%s with fault %s%s".formatted(next, fault, byRestart ? ", restart" : ""));
-            allowed = Stream.concat(allowed.stream(), Stream.of(next)).toList();
-            mayRefuse |= fault == Fault.PORT_IN_USE;
-        }
-        JsonNode previousVersion = controller.report().path("desiredVersion");
+    private synchronized void allow(Config next, Fault fault, boolean byRestart) {
+        log.add("%s with fault %s%s".formatted(next, fault, byRestart ? ", restart" : ""));
+        allowed = Stream.concat(allowed.stream(), Stream.of(next)).toList();
+        mayRefuse |= fault == Fault.PORT_IN_USE;
+    }
+
+    private void submit(Config next, Fault fault, boolean byRestart) throws IOException {
+        allow(next, fault, byRestart);
         if (byRestart) {
             controller.detach();
             start(parse(next, fault));
         } else {
             controller.updateConfig(parse(next, fault));
         }
+    }
+
+    private void apply(Config next, Fault fault, boolean byRestart) throws IOException {
+        JsonNode previousVersion = controller.report().path("desiredVersion");
+        submit(next, fault, byRestart);
         if (fault == Fault.NONE) {
             awaitApplied(next);
             return;

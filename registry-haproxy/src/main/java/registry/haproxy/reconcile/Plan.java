@@ -321,6 +321,7 @@ public final class Plan {
         }
         return new ConfigWriter.Contents(
                 onDisk,
+                reload.running(),
                 layout(),
                 checkStates(onDisk),
                 seen.worker() == null ? seen.written().version() : seen.loadedVersion());

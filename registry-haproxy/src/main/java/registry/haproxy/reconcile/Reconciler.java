@@ -136,9 +136,10 @@ public final class Reconciler implements AutoCloseable {
                         reason -> loop.execute(() -> forceReload(reason)));
         this.reload =
                 new ReloadState(
-                        config.haproxy().installation().config(),
-                        writer.readStructure(),
-                        configuredAt);
+                                config.haproxy().installation().config(),
+                                writer.readStructure(),
+                                configuredAt)
+                        .withRunning(writer.readRunningStructure());
     }
 
     /** Starts the watches and the passes. */

@@ -45,12 +45,14 @@ public final class ConfigWriter implements AutoCloseable {
     /**
      * The inputs of the files.
      *
+     * @param running the structure that HAProxy was last seen running, or null if it is not known
      * @param checkStates the last known servers, by backend
      * @param loadedVersion the version that HAProxy is running or last had on disk. Only a file
      *     with this version is worth a backup.
      */
     public record Contents(
             Structure structure,
+            @Nullable Structure running,
             SlotLayout layout,
             Map<String, List<Slot>> checkStates,
             long loadedVersion) {}
@@ -66,6 +68,7 @@ public final class ConfigWriter implements AutoCloseable {
 
     private final ConfigFile file;
     private final Path structureFile;
+    private final Path runningFile;
     private final Clock clock;
     private final Loop loop;
 
@@ -74,11 +77,13 @@ public final class ConfigWriter implements AutoCloseable {
     private volatile Written written;
 
     private @Nullable Structure stored;
+    private @Nullable Structure storedRunning;
     private long nextWriteAt;
 
     public ConfigWriter(ControllerConfig config, Clock clock) throws IOException {
         this.file = new ConfigFile(config.haproxy());
         this.structureFile = config.dataDir().resolve("structure.json");
+        this.runningFile = config.dataDir().resolve("running-structure.json");
         this.written = new Written(file.version(), null, null);
         this.clock = clock;
         this.nextWriteAt = clock.nanos();
@@ -92,6 +97,11 @@ public final class ConfigWriter implements AutoCloseable {
     public @Nullable Structure readStructure() {
         Structure structure = StoredJson.read(structureFile, Structure.class);
         return structure != null && structure.version() == written.version() ? structure : null;
+    }
+
+    /** Returns the structure that HAProxy ran if an earlier process ended during a reload. */
+    public @Nullable Structure readRunningStructure() {
+        return StoredJson.read(runningFile, Structure.class);
     }
 
     /** Schedules a write, which replaces any that has not started. */
@@ -163,6 +173,12 @@ public final class ConfigWriter implements AutoCloseable {
                 Path.of(state + Structure.START_SUFFIX),
                 ServerStates.forStart(structure, layout),
                 file.path());
+        Structure running = contents.running();
+        boolean isReloadPending = running != null && running.version() != structure.version();
+        if (running != null && isReloadPending && !running.equals(storedRunning)) {
+            StoredJson.write(runningFile, running);
+            storedRunning = running;
+        }
         structure.routes().save(file.path());
         long previous = written.version();
         if (previous != structure.version()
@@ -173,6 +189,10 @@ public final class ConfigWriter implements AutoCloseable {
         if (!structure.equals(stored)) {
             StoredJson.write(structureFile, structure);
             stored = structure;
+        }
+        if (!isReloadPending) {
+            Files.deleteIfExists(runningFile);
+            storedRunning = null;
         }
         if (isNew) {
             deleteOldStateFiles(structure, state);

@@ -151,6 +151,13 @@ public final class ReloadState {
         return obsoleteVersion != 0;
     }
 
+    /** Returns a state that assumes this running structure until a worker shows otherwise. */
+    public ReloadState withRunning(@Nullable Structure structure) {
+        ReloadState next = copy();
+        next.running = structure;
+        return next;
+    }
+
     /** Returns a state in which the running version must be replaced even if nothing changes. */
     public ReloadState forcingReload() {
         ReloadState next = copy();
