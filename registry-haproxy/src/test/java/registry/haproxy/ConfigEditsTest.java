@@ -120,6 +120,7 @@ final class ConfigEditsTest extends ControllerFixture {
     private int generation;
     private int requests;
     private Config running;
+    private String defaultKey = "main";
 
     /** The configurations that may determine a response. */
     private List<Config> allowed = List.of();
@@ -229,6 +230,23 @@ final class ConfigEditsTest extends ControllerFixture {
         await().until(() -> file().contains(address) && !file().contains("frontend extra"));
     }
 
+    @Test
+    @Tag("verify")
+    void routeWaitsForInstancesOfNewSelector() throws IOException {
+        begin(withEntry("v1", "shop.org/api/"));
+
+        applyDuringOutage(withEntry("v2", "*/api/"), false);
+    }
+
+    @Test
+    @Tag("verify")
+    void renamedDefaultServiceWaitsForItsInstances() throws IOException {
+        begin(withEntry("v1", "*/api/"));
+        defaultKey = "renamed";
+
+        applyDuringOutage(running, false);
+    }
+
     private static Config withEntry(String ruleVersion, String entryRoute) {
         return new Config(
                 List.of(new Rule("public", "{name}.org/", ruleVersion)),
@@ -333,6 +351,15 @@ final class ConfigEditsTest extends ControllerFixture {
         awaitResponsesOf(List.of(running, next));
     }
 
+    /** Submits an edit that cannot be applied until the registry responds again. */
+    private void applyDuringOutage(Config next, boolean byRestart) throws IOException {
+        registry.stop();
+        submit(next, Fault.NONE, byRestart);
+        awaitCondition(() -> controller.report().path("problem").asText().contains("postponed"));
+        registry.start();
+        awaitApplied(next);
+    }
+
     private void awaitApplied(Config config) {
         awaitCondition(() -> controller.report().path("inSync").asBoolean());
         awaitResponsesOf(List.of(config));
@@ -410,17 +437,23 @@ final class ConfigEditsTest extends ControllerFixture {
                         data_dir: data
                         haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s}
                         frontends:
-                          web: {bind: "127.0.0.1:%d", default: fallback}
+                          web: {bind: "127.0.0.1:%d", default: %s}
                         """
-                                .formatted(registry.uri(), RealHaproxy.binary(), frontend));
+                                .formatted(
+                                        registry.uri(),
+                                        RealHaproxy.binary(),
+                                        frontend,
+                                        defaultKey));
         if (fault == Fault.PORT_IN_USE) {
             text.append(
                     "  extra%d: {bind: '127.0.0.1:%d'}\n"
                             .formatted(log.size(), usedPort.getLocalPort()));
         }
         text.append(
-                "services:\n  fallback: {check: {type: none}%s}\n"
-                        .formatted(fault == Fault.INVALID ? ", backend: typo" + log.size() : ""));
+                "services:\n  %s: {service: fallback, check: {type: none}%s}\n"
+                        .formatted(
+                                defaultKey,
+                                fault == Fault.INVALID ? ", backend: typo" + log.size() : ""));
         for (Entry entry : config.entries()) {
             text.append(
                     "  %s: {service: %s, meta: {version: %s}, route: {frontend: web, hosts: '%s', paths: '%s'}, check: {type: none}}\n"

@@ -27,6 +27,7 @@ import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.CheckPolicy.Admission;
 import registry.haproxy.render.ConfigRenderer;
 import registry.haproxy.render.HeldSelectors;
+import registry.haproxy.render.RouteMaps;
 import registry.haproxy.render.SlotLayout;
 import registry.haproxy.render.Structure;
 import registry.haproxy.render.Structure.Backend;
@@ -110,17 +111,24 @@ public final class Plan {
         return held == null ? view : held.withKey(key);
     }
 
-    /** Returns whether a reload would give a backend requests for which other servers run now. */
+    /** Returns whether an edit may give a backend requests for which other servers run now. */
     private boolean takesOverRequests(View view) {
         if (loaded == null || seen.worker() == null) {
             return false;
         }
         ServiceConfig service = view.service();
-        if (loaded.backends().containsKey(service.key())) {
-            return views.containsKey(HeldSelectors.watchKey(loaded, service.key()));
+        Backend backend = loaded.backends().get(service.key());
+        if (backend != null) {
+            // The backend still has the servers of its old selector.
+            return views.containsKey(HeldSelectors.watchKey(loaded, service.key()))
+                    || (!backend.service().selector().equals(service.selector())
+                            && !loaded.routes().equals(RouteMaps.of(renderer.config())));
         }
-        return loaded.services().stream()
-                .anyMatch(old -> !Collections.disjoint(old.entryPoints(), service.entryPoints()));
+        List<String> entryPoints = service.entryPoints();
+        return renderer.config().frontends().stream()
+                        .anyMatch(frontend -> service.key().equals(frontend.defaultService()))
+                || loaded.services().stream()
+                        .anyMatch(old -> !Collections.disjoint(old.entryPoints(), entryPoints));
     }
 
     /** Lists other instances in the file if a reload will change the selector of a backend. */
