@@ -247,6 +247,22 @@ final class ConfigEditsTest extends ControllerFixture {
         applyDuringOutage(running, false);
     }
 
+    @Test
+    @Tag("verify")
+    void routeThatMovesToRuleWaitsForListOfServices() throws IOException {
+        begin(new Config(List.of(), List.of(new Entry("one", "shop.org/", "shop", "v1"))));
+
+        applyDuringOutage(Config.of(new Rule("public", "{name}.org/", "v1")), false);
+    }
+
+    @Test
+    @Tag("verify")
+    void restartWithEditedRuleWaitsForListOfServices() throws IOException {
+        begin(Config.of(new Rule("public", "{name}.org/", "v1")));
+
+        applyDuringOutage(Config.of(new Rule("public", "{name}.org/", "v2")), true);
+    }
+
     private static Config withEntry(String ruleVersion, String entryRoute) {
         return new Config(
                 List.of(new Rule("public", "{name}.org/", ruleVersion)),

@@ -500,7 +500,8 @@ final class ControllerFaultTest extends ControllerFixture {
                 config.frontends(),
                 config.publish(),
                 config.services(),
-                List.of());
+                List.of(),
+                false);
     }
 
     @Test

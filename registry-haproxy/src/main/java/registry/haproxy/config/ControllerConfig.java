@@ -27,6 +27,8 @@ import registry.common.tls.TlsFiles;
  * @param file the name of the configuration file, without its directory
  * @param unpublishedServices the services that match a publish rule but cannot be published, each
  *     as {@code name: reason}
+ * @param awaitsServiceList whether published services may be missing, because no agent has listed
+ *     the services since a rule was added or the process started
  */
 public record ControllerConfig(
         String file,
@@ -38,7 +40,8 @@ public record ControllerConfig(
         List<FrontendConfig> frontends,
         List<PublishRule> publish,
         List<ServiceConfig> services,
-        List<String> unpublishedServices) {
+        List<String> unpublishedServices,
+        boolean awaitsServiceList) {
 
     /** Returns a copy with the given services and unpublished services. */
     public ControllerConfig with(List<ServiceConfig> newServices, List<String> newUnpublished) {
@@ -51,7 +54,22 @@ public record ControllerConfig(
                 frontends,
                 publish,
                 List.copyOf(newServices),
-                List.copyOf(newUnpublished));
+                List.copyOf(newUnpublished),
+                awaitsServiceList);
+    }
+
+    public ControllerConfig withAwaitsServiceList(boolean awaits) {
+        return new ControllerConfig(
+                file,
+                agents,
+                dataDir,
+                listen,
+                haproxy,
+                frontends,
+                publish,
+                services,
+                unpublishedServices,
+                awaits);
     }
 
     /**
@@ -95,7 +113,8 @@ public record ControllerConfig(
                 frontends,
                 publish,
                 services,
-                unpublishedServices);
+                unpublishedServices,
+                awaitsServiceList);
     }
 
     /** Returns the path of the map file from which HAProxy loads the routes of a frontend. */

@@ -100,6 +100,12 @@ public final class Plan {
             planService(viewIn(loaded, view), isConfigured, state);
         }
         this.structure = renderer.structure(slotCounts);
+        RouteMaps routes = structure.routes();
+        if (renderer.config().awaitsServiceList()
+                && !state.known().map(Structure::routes).allMatch(routes::containsAll)) {
+            isReady = false;
+            problems.add("the reload is postponed until an agent has listed the services");
+        }
         this.reload = state.next(isReady ? structure : null, seen, now);
         desired.forEach(this::placeForNextLoad);
     }

@@ -98,6 +98,10 @@ public final class PublishedServices implements Runnable {
     @GuardedBy("this")
     private final Map<String, List<String>> tags = new LinkedHashMap<>();
 
+    /** The names of the rules at the time of the last response. */
+    @GuardedBy("this")
+    private Set<String> listedRules = Set.of();
+
     private volatile ControllerConfig baseConfig;
 
     @GuardedBy("this")
@@ -193,11 +197,18 @@ public final class PublishedServices implements Runnable {
 
     /** Applies a configuration, given the tags of services that the watch may not have listed. */
     synchronized void updateConfig(ControllerConfig next, Map<String, List<String>> services) {
-        baseConfig = next;
+        if (!services.isEmpty()) {
+            listedRules = ruleNames(next);
+        }
+        baseConfig = next.withAwaitsServiceList(!listedRules.containsAll(ruleNames(next)));
         notifyAll();
         rejected.clear();
         listed.addAll(matches(next, services.isEmpty() ? tags : services));
         serve(validatedConfig());
+    }
+
+    private static Set<String> ruleNames(ControllerConfig config) {
+        return config.publish().stream().map(PublishRule::name).collect(Collectors.toSet());
     }
 
     /** Watches the catalog until the thread is interrupted. */
@@ -326,6 +337,8 @@ public final class PublishedServices implements Runnable {
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void applyServiceList(Map<String, List<String>> services) {
         Set<Match> current = matches(baseConfig, services);
+        listedRules = ruleNames(baseConfig);
+        baseConfig = baseConfig.withAwaitsServiceList(false);
         tags.clear();
         current.forEach(match ->
                 tags.put(match.service(), services.getOrDefault(match.service(), List.of())));
@@ -333,11 +346,12 @@ public final class PublishedServices implements Runnable {
         // reload. The unused backends are removed with the next update that is applied. Do not
         // ignore the update while some services could not be published, because the removal may
         // make room for them.
-        if (listed.containsAll(current) && effectiveConfig.unpublishedServices().isEmpty()) {
+        if (!listed.containsAll(current) || !effectiveConfig.unpublishedServices().isEmpty()) {
+            listed.removeIf(match -> !current.contains(match) && !hasInstances(match));
+            listed.addAll(current);
+        } else if (!effectiveConfig.awaitsServiceList()) {
             return;
         }
-        listed.removeIf(match -> !current.contains(match) && !hasInstances(match));
-        listed.addAll(current);
         if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
             rateLimitDebtUntil =
                     Math.max(rateLimitDebtUntil, Clock.SYSTEM.nanos()) + CHANGE_INTERVAL_NANOS;

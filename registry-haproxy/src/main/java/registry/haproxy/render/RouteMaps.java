@@ -51,6 +51,15 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
         return new RouteMaps(files);
     }
 
+    /** Returns whether these maps send every route of {@code other} to the same backend. */
+    public boolean containsAll(RouteMaps other) {
+        return other.files.entrySet().stream()
+                .allMatch(file ->
+                        files.getOrDefault(file.getKey(), Map.of())
+                                .entrySet()
+                                .containsAll(file.getValue().entrySet()));
+    }
+
     /**
      * Writes the map files whose contents have changed.
      *
