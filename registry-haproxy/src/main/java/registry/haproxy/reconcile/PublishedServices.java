@@ -35,6 +35,7 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.config.PublishRule;
+import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.render.ConfigFile;
 
 /**
@@ -142,7 +143,8 @@ public final class PublishedServices implements Runnable {
             }
         }
         effectiveConfig = withPublished(baseConfig, listed, rejected);
-        lastValidConfig = effectiveConfig;
+        List<ServiceConfig> written = ConfigWriter.readServices(baseConfig.dataDir());
+        lastValidConfig = written.isEmpty() ? effectiveConfig : baseConfig.with(written, List.of());
     }
 
     /**

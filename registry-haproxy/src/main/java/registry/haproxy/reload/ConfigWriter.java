@@ -18,6 +18,7 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.StoredJson;
 import registry.haproxy.render.ConfigFile;
 import registry.haproxy.render.ServerStates;
@@ -31,6 +32,8 @@ import registry.haproxy.runtime.Slot;
  */
 public final class ConfigWriter implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ConfigWriter.class);
+
+    private static final String STRUCTURE_FILE = "structure.json";
 
     // The interval between writes grows with their cost, so that large files do not occupy a core.
     private static final long MIN_INTERVAL_NANOS = Duration.ofMillis(100).toNanos();
@@ -82,7 +85,7 @@ public final class ConfigWriter implements AutoCloseable {
 
     public ConfigWriter(ControllerConfig config, Clock clock) throws IOException {
         this.file = new ConfigFile(config.haproxy());
-        this.structureFile = config.dataDir().resolve("structure.json");
+        this.structureFile = config.dataDir().resolve(STRUCTURE_FILE);
         this.runningFile = config.dataDir().resolve("running-structure.json");
         this.written = new Written(file.version(), null, null);
         this.clock = clock;
@@ -97,6 +100,12 @@ public final class ConfigWriter implements AutoCloseable {
     public @Nullable Structure readStructure() {
         Structure structure = StoredJson.read(structureFile, Structure.class);
         return structure != null && structure.version() == written.version() ? structure : null;
+    }
+
+    /** Returns the services that were last written to {@code haproxy.cfg}, if they are known. */
+    public static List<ServiceConfig> readServices(Path dataDir) {
+        Structure structure = StoredJson.read(dataDir.resolve(STRUCTURE_FILE), Structure.class);
+        return structure == null ? List.of() : structure.services();
     }
 
     /** Returns the structure that HAProxy ran if an earlier process ended during a reload. */

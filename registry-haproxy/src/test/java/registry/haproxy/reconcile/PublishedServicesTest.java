@@ -8,6 +8,7 @@ import com.sun.net.httpserver.HttpServer;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -33,7 +34,9 @@ import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.StoredJson;
 import registry.haproxy.reconcile.PublishedServices.Match;
+import registry.haproxy.render.ConfigRenderer;
 
 @Tag("verify")
 class PublishedServicesTest {
@@ -109,6 +112,18 @@ class PublishedServicesTest {
 
         published.updateConfig(config("public"), Map.of());
         assertThat(list("shop", "taken")).containsExactly("web:public:NAME.org:shop");
+    }
+
+    @Test
+    void typoInRenamedRuleDoesNotUnpublishItsServicesAfterRestart() throws Exception {
+        list("shop");
+        Path file = Files.createDirectories(served.dataDir()).resolve("structure.json");
+        StoredJson.write(file, new ConfigRenderer(served).structure(Map.of()));
+        ControllerConfig edited = config("x, server_options: typo");
+
+        published = new PublishedServices(edited, desired, () -> agents, next -> served = next);
+
+        assertThat(list(Map.of("shop", List.of("x")))).containsExactly("web:x:NAME.org:shop");
     }
 
     @Test
