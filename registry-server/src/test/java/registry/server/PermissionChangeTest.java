@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
@@ -19,7 +20,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.KvWrite;
 import registry.common.acl.DefaultPolicy;
+import registry.rpc.ApiResponse;
 import registry.rpc.TokenContext;
 import registry.server.config.AclConfig;
 
@@ -118,6 +121,65 @@ class PermissionChangeTest {
                 test.startBlockingQuery("GET /v1/catalog/services", "", less.index(), secret);
         write("DELETE /v1/acl/token/", token[0], "");
         assertThatThrownBy(() -> TestServer.get(last)).hasRootCauseMessage("ACL not found");
+    }
+
+    /** The deleted trees include ones whose own prefix the token may not read. */
+    @Test
+    void prefixQueryFollowsEveryChangeToReadableKeys() {
+        policy(
+                "",
+                "p",
+                """
+                key_prefix "app/web/" { policy = "read" }
+                key "app/db/port" { policy = "read" }
+                key "app/name" { policy = "read" }
+                """);
+        String secret = "token=" + token("p")[1];
+        List<String> readable = List.of("app/web/a", "app/web/b/c", "app/db/port", "app/name");
+        List<String> keys = new ArrayList<>(readable);
+        keys.addAll(List.of("app/db/password", "app/webhook"));
+        var expected = new TreeSet<String>();
+        long seed = Long.getLong("registry.seed", 1);
+        var random = new Random(seed);
+        for (int round = 0; round < 300; round++) {
+            long index = test.index("GET /v1/kv/", "app/", "keys", secret);
+            TestServer.Pending blocked =
+                    test.startBlockingQuery("GET /v1/kv/", "app/", index, "keys", secret);
+            String key = keys.get(random.nextInt(keys.size()));
+            boolean hasChanged;
+            if (random.nextInt(3) > 0) {
+                TokenContext.as("root", () -> test.put(key, "1"));
+                hasChanged = readable.contains(key) && expected.add(key);
+            } else {
+                String tree = key.substring(0, 1 + random.nextInt(key.length()));
+                TokenContext.as("root", () -> test.kv(KvWrite.Verb.DELETE_TREE, tree, "", 0, 0));
+                hasChanged = expected.removeIf(each -> each.startsWith(tree));
+            }
+
+            String description = "seed %d, round %d".formatted(seed, round);
+            ApiResponse now = test.get("GET /v1/kv/", "app/", "keys", secret);
+            String body = new String(now.body(), UTF_8);
+            assertThat(keys.stream().filter(body::contains).toList())
+                    .as(description)
+                    .containsExactlyInAnyOrderElementsOf(expected);
+            if (hasChanged) {
+                assertThat(now.index()).as(description).isGreaterThan(index);
+                assertThat(TestServer.get(blocked).index()).as(description).isGreaterThan(index);
+            }
+            blocked.abort();
+        }
+    }
+
+    @Test
+    void deletingHiddenKeyKeepsPrefixIndex() {
+        policy("", "p", "key_prefix \"app/web/\" { policy = \"read\" }");
+        String secret = "token=" + token("p")[1];
+        TokenContext.as("root", () -> test.put("app/web/a", "1") && test.put("app/db/a", "1"));
+        long index = test.index("GET /v1/kv/", "app/", "keys", secret);
+
+        TokenContext.as("root", () -> test.kv(KvWrite.Verb.DELETE_TREE, "app/db/", "", 0, 0));
+
+        assertThat(test.index("GET /v1/kv/", "app/", "keys", secret)).isEqualTo(index);
     }
 
     @Test

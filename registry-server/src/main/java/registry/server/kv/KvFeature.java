@@ -32,7 +32,7 @@ public final class KvFeature implements Feature {
                         MemoryAccounting.applicationData(KvFeature::estimateBytes)),
                 TableSpec.filtered(
                         KvTable.TOMBSTONES,
-                        (caller, tombstone) -> canRead(caller, tombstone.key()),
+                        KvFeature::mayCoverReadableKey,
                         MemoryAccounting.exempt()),
                 TableSpec.hidden(KvTable.DELAYS, MemoryAccounting.exempt()));
     }
@@ -64,6 +64,12 @@ public final class KvFeature implements Feature {
 
     private static boolean canRead(Authorizer caller, String key) {
         return caller.allows(Permission.read(Resource.KEY, key));
+    }
+
+    /** A tombstone may stand for a whole tree, of which the caller can read only a part. */
+    private static boolean mayCoverReadableKey(Authorizer caller, Tombstone tombstone) {
+        Permission read = Permission.read(Resource.KEY, tombstone.key());
+        return caller.allows(read) || caller.rules().grantsAnyWithPrefix(read);
     }
 
     private static long estimateBytes(KvPair pair) {
