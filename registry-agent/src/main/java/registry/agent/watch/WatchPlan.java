@@ -33,10 +33,10 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
                         .addIfNotEmpty("dc", text(parameters, "datacenter"));
         String path =
                 switch (definition.type()) {
-                    case "key" -> UrlQuery.path("/v1/kv/", text(parameters, "key"));
+                    case "key" -> kvPath(text(parameters, "key"));
                     case "keyprefix" -> {
                         query.add("recurse", "");
-                        yield UrlQuery.path("/v1/kv/", text(parameters, "prefix"));
+                        yield kvPath(text(parameters, "prefix"));
                     }
                     case "services" -> "/v1/catalog/services";
                     case "nodes" -> "/v1/catalog/nodes";
@@ -108,6 +108,11 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
         } catch (ApiException e) {
             throw new IOException(e.text(), e);
         }
+    }
+
+    /** Ignores a leading slash, as the {@code kv} commands and Consul's watches do. */
+    private static String kvPath(String key) {
+        return UrlQuery.path("/v1/kv/", key.startsWith("/") ? key.substring(1) : key);
     }
 
     private static List<String> tags(JsonNode parameters) {

@@ -91,6 +91,8 @@ class WatchLoopTest {
             value = {
                 "{\"type\": \"key\", \"key\": \"a/b c\"} | /v1/kv/a/b%20c",
                 "{\"type\": \"keyprefix\", \"prefix\": \"a/\"} | /v1/kv/a/?recurse=",
+                "{\"type\": \"key\", \"key\": \"/a/b\"} | /v1/kv/a/b",
+                "{\"type\": \"keyprefix\", \"prefix\": \"/\"} | /v1/kv/?recurse=",
                 "{\"type\": \"services\", \"stale\": true} | /v1/catalog/services?stale=",
                 "{\"type\": \"nodes\", \"datacenter\": \"dc2\"} | /v1/catalog/nodes?dc=dc2",
                 "{\"type\": \"service\", \"service\": \"web\"} | /v1/health/service/web",
