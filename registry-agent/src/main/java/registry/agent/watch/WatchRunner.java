@@ -28,9 +28,9 @@ import registry.common.tls.ClientTls;
  *
  * <p>A new watch calls its handler with the current state. A new event watch instead ignores the
  * events that were fired before it started. After a restart or reload, a handler is called only if
- * the result has changed or a shutdown interrupted the last call. A handler failure is logged, and
- * the handler is called again on the next change. {@link HealthWatch} has its own rules. This class
- * is thread-safe.
+ * the result has changed. A handler failure is logged, and the handler is called again on the next
+ * change or restart. A restart also repeats a call that the shutdown interrupted. {@link
+ * HealthWatch} has its own rules. This class is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
@@ -142,11 +142,12 @@ public final class WatchRunner implements AutoCloseable {
                         .run(saved, save);
                 return;
             }
+            var state = new WatchState(definition.type(), saved, save);
             new WatchLoop(
                             definition,
                             client,
-                            (index, result) -> handle(definition, handler, index, result),
-                            new WatchState(definition.type(), saved, save),
+                            (index, result) -> handle(definition, handler, state, index, result),
+                            state,
                             errorListener,
                             Thread::sleep)
                     .run();
@@ -190,7 +191,11 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     private static boolean handle(
-            WatchDefinition definition, WatchHandler handler, long index, JsonNode result)
+            WatchDefinition definition,
+            WatchHandler handler,
+            WatchState state,
+            long index,
+            JsonNode result)
             throws InterruptedException {
         try {
             handler.handle(index, result);
@@ -200,6 +205,7 @@ public final class WatchRunner implements AutoCloseable {
                 // recorded as handled, so that it is delivered again after a restart.
                 throw new InterruptedException();
             }
+            state.markFailed();
             log.error(
                     "Failed to run watch handler: type={} error=\"{}\"",
                     definition.type(),

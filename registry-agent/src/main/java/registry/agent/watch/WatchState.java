@@ -49,6 +49,7 @@ final class WatchState {
 
     private boolean first;
     private boolean restored;
+    private boolean hasCallFailed;
 
     /**
      * Creates or restores the state of a watch.
@@ -105,6 +106,14 @@ final class WatchState {
         return wasRestored;
     }
 
+    /**
+     * Records that the current call has failed, so that a restart repeats it. The shutdown may have
+     * caused the failure, because systemd signals the handler together with the agent.
+     */
+    void markFailed() {
+        hasCallFailed = true;
+    }
+
     /** Records that the handler has processed a result, and persists the state. */
     void markHandled(JsonNode result) {
         first = false;
@@ -118,7 +127,9 @@ final class WatchState {
         } else {
             digest = digest(result);
         }
-        save.accept(digest);
+        // Events do not survive a restart, so they cannot be repeated.
+        save.accept(hasCallFailed && !isEventWatch ? "" : digest);
+        hasCallFailed = false;
     }
 
     private static String digest(JsonNode result) {

@@ -169,6 +169,38 @@ class WatchRunnerTest {
         }
     }
 
+    // systemd sends SIGTERM to all processes of a unit, so the handler can exit before the agent
+    // stops the watch.
+    @Test
+    void repeatsCallAfterRestartUntilItHasSucceeded() throws IOException {
+        Path script = directory.resolve("handler");
+        Files.writeString(script, "kill -TERM $$");
+        WatchDefinition definition =
+                watch(
+                        """
+                        {"type": "keyprefix", "prefix": "a/", "args": ["/bin/sh", "%s"]}
+                        """
+                                .formatted(script));
+        agent.set(3, 404, "absent");
+        restartUntilBlocked(definition);
+
+        Files.writeString(script, "echo called >> " + directory.resolve("calls"));
+        restartUntilBlocked(definition);
+        assertThat(text("calls")).isEqualTo("called\n");
+
+        restartUntilBlocked(definition);
+        assertThat(text("calls")).isEqualTo("called\n");
+    }
+
+    /** Restarts the runner, and waits until the watch has processed its first result. */
+    private void restartUntilBlocked(WatchDefinition definition) {
+        watchRunner.close();
+        int requestCount = agent.requests().size();
+        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
+        watchRunner.reload(List.of(definition));
+        await().until(() -> agent.requests().size() == requestCount + 2);
+    }
+
     @Test
     void closeKillsHungHandlerAndItsChildren() throws IOException {
         Path pids = directory.resolve("pids");
