@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 import org.xbill.DNS.DClass;
@@ -211,12 +212,17 @@ record AuthoritativeAnswers(
         // Record.hashCode() is slow, because it encodes the record on every call.
         var seen = new HashSet<Object>();
         var random = ThreadLocalRandom.current();
+        RecordTarget firstHost = null;
         for (int i = 0; i < chosen.length; i++) {
             // Shuffle lazily (Fisher-Yates), so that only as many instances are drawn as are
             // needed.
             int drawn = shuffle ? i + random.nextInt(chosen.length - i) : i;
             DnsInstance instance = chosen[drawn];
             chosen[drawn] = chosen[i];
+            if (type != Type.SRV && instance.target().ip() == null) {
+                firstHost = firstHost == null ? instance.target() : firstHost;
+                continue;
+            }
             Record record =
                     type == Type.SRV
                             ? srvRecord(lookup.name(), ttl, instance)
@@ -231,12 +237,17 @@ record AuthoritativeAnswers(
             }
             if (type != Type.SRV) {
                 response.add(record);
-                hostResolver.apply(instance.target(), lookup).forEach(response::add);
             } else if (instance.target().ip() != null) {
                 response.add(record, instance.extras());
             } else {
                 response.add(record, hostResolver.apply(instance.target(), lookup));
             }
+        }
+        // A CNAME must be the only record of its name (RFC 2181, section 10.1). As in Consul, IP
+        // addresses take precedence.
+        if (response.groups.isEmpty() && firstHost != null) {
+            response.add(Objects.requireNonNull(firstHost.record(lookup.name(), type, ttl)));
+            hostResolver.apply(firstHost, lookup).forEach(response::add);
         }
         if (response.groups.isEmpty()) {
             response.authority.add(soa());
@@ -249,12 +260,7 @@ record AuthoritativeAnswers(
         if (type == Type.SRV) {
             return List.of(instance.targetName(), instance.port(), instance.weight());
         }
-        RecordTarget target = instance.target();
-        byte[] ip = target.ip(type);
-        if (ip != null) {
-            return ByteBuffer.wrap(ip);
-        }
-        return target.host() == null ? instance : target.host();
+        return ByteBuffer.wrap(Objects.requireNonNull(instance.target().ip(type)));
     }
 
     private DnsInstance[] filterInstances(List<DnsInstance> all, String tag) {

@@ -508,6 +508,36 @@ class DnsQueryHandlerTest {
         assertThat(udp("loop.node.consul.", Type.A).getSection(Section.ANSWER)).hasSize(4);
     }
 
+    /** Resolvers reject a response in which a name has a CNAME and any other record. */
+    @ParameterizedTest
+    @CsvSource({"1, 0", "3, 0", "1, 1", "3, 2"})
+    void answersWithIpAddressesOrOneCname(int hostNames, int addresses) throws IOException {
+        for (int i = 0; i < hostNames; i++) {
+            catalog.node("h" + i, "10.0.0." + i, Map.of())
+                    .service("h" + i, "web", "h" + i + ".node.consul", 80, "passing");
+        }
+        for (int i = 0; i < addresses; i++) {
+            catalog.service("h0", "web", "10.0.1." + i, 81 + i, "passing");
+        }
+        catalog.query("q", "web", "");
+        DnsQueryHandler handler = handler("");
+        var seen = new TreeSet<String>();
+        for (int i = 0; i < 100; i++) {
+            for (String name : List.of("web.service.consul.", "q.query.consul.")) {
+                List<String> found = records(udp(handler, query(name, Type.A)));
+                if (addresses > 0) {
+                    assertThat(found).hasSize(addresses).allMatch(each -> each.startsWith("A "));
+                } else {
+                    assertThat(String.join(", ", found))
+                            .matches("CNAME h(.)\\.node\\.consul\\., A 10\\.0\\.0\\.\\1");
+                }
+                seen.add(found.getFirst());
+            }
+        }
+        assertThat(seen).hasSize(addresses > 0 ? addresses : hostNames);
+        assertThat(records(tcp("web.service.consul.", Type.SRV))).hasSize(hostNames + addresses);
+    }
+
     @Test
     void encodesLongMetadataWithSpecialCharactersAsTxt() throws IOException {
         String value = "\"q\\ü".repeat(60);
