@@ -262,7 +262,15 @@ final class DnsQueryHandler {
                             ResponseTruncator.tcp(type),
                             lookup.client(),
                             lookup.depth() + 1);
-            return zone.answer(next).groups.stream().map(ResponseBuilder.Group::answer).toList();
+            try {
+                return zone.answer(next).groups.stream()
+                        .map(ResponseBuilder.Group::answer)
+                        .toList();
+            } catch (ApiException e) {
+                // The host may be in an unreachable datacenter. The rest of the answer is valid.
+                log.debug("failed to resolve host name: name={} error=\"{}\"", host, e.text());
+                return List.of();
+            }
         }
         if (!recursors.isConfigured()) {
             return List.of();

@@ -539,6 +539,17 @@ class DnsQueryHandlerTest {
     }
 
     @Test
+    void answersAlthoughHostNameIsInUnreachableDatacenter() throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of())
+                .service("a", "web", "", 80, "passing")
+                .service("a", "web", "b.node.dc2.consul", 81, "passing")
+                .simulateIncompleteDiscovery();
+        assertThat(records(tcp("web.service.consul.", Type.SRV)))
+                .containsExactlyInAnyOrder(
+                        "SRV 1 5 80 a.node.dc1.consul.", "SRV 1 5 81 b.node.dc2.consul.");
+    }
+
+    @Test
     void encodesLongMetadataWithSpecialCharactersAsTxt() throws IOException {
         String value = "\"q\\ü".repeat(60);
         catalog.node("odd", "10.0.0.1", Map.of("a", value, "rfc1035-b", "bare"));
