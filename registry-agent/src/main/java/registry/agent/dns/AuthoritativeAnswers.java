@@ -96,11 +96,8 @@ record AuthoritativeAnswers(
         if (last.equals(datacenter) || QuestionName.KEYWORDS.contains(last)) {
             return answerName(lookup, prefixLabels);
         }
-        if (!catalog.isDatacenter(last)) {
-            if (prefixLabels.size() > 1
-                    && QuestionName.KEYWORDS.contains(prefixLabels.get(prefixLabels.size() - 2))) {
-                catalog.checkUnknown(last);
-            }
+        if (!catalog.isDatacenter(last)
+                && !(QuestionName.endsWithDatacenter(prefixLabels) && catalog.discover(last))) {
             return answerName(lookup, prefixLabels);
         }
         return new AuthoritativeAnswers(

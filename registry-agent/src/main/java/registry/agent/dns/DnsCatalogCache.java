@@ -129,23 +129,31 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Queries the catalog of a datacenter that this agent does not know, to determine whether
-     * NXDOMAIN is a safe response. Returns normally if the servers reject the datacenter as
-     * nonexistent, or if the query succeeds.
+     * Asks the servers whether a datacenter exists that this agent does not know. The agent's list
+     * is incomplete for a while after it or a local server has started.
      *
-     * @throws ApiException if the query fails for any other reason. For example, a server that has
-     *     just started cannot tell an unreachable datacenter from a nonexistent one.
+     * @throws ApiException if the servers cannot tell. For example, a server that has just started
+     *     cannot tell an unreachable datacenter from a nonexistent one. In that case, a datacenter
+     *     that was queried earlier counts as existing, so that its cached responses are used.
      */
-    void checkUnknown(String datacenter) {
+    boolean discover(String datacenter) {
         if (!mayBlock) {
             throw WouldBlockException.INSTANCE;
         }
         try {
-            new DnsCatalogCache(serverClient.in(datacenter), config, true, this).nodes();
+            var probe = ServerRequest.of(CatalogEndpoint.NODES).with(Consistency.STALE);
+            serverClient.in(datacenter).call(probe, REMOTE_READ_TIMEOUT);
+            return true;
+        } catch (InterruptedException e) {
+            throw interrupted(e);
         } catch (ApiException e) {
-            if (e.kind() != ApiException.Kind.REFUSED) {
-                throw e;
+            if (e.kind() == ApiException.Kind.REFUSED) {
+                return false;
             }
+            if (e.kind() == ApiException.Kind.UNREACHABLE && datacenters.containsKey(datacenter)) {
+                return true;
+            }
+            throw e;
         }
     }
 

@@ -59,11 +59,20 @@ sealed interface QuestionName {
         if (labels.isEmpty() || !labels.getLast().equals("dc")) {
             return labels;
         }
-        List<String> rest = labels.subList(0, labels.size() - 1);
-        boolean isDatacenter =
-                !rest.isEmpty()
-                        && (KEYWORDS.contains(rest.getLast()) || rest.getLast().startsWith("_"));
-        return isDatacenter ? labels : rest;
+        return endsWithDatacenter(labels) ? labels : labels.subList(0, labels.size() - 1);
+    }
+
+    /**
+     * Returns whether the last label is in the position of a datacenter: after a keyword, or after
+     * the short SRV form {@code _service._tag}.
+     */
+    static boolean endsWithDatacenter(List<String> labels) {
+        if (labels.size() < 2) {
+            return false;
+        }
+        String previous = labels.get(labels.size() - 2);
+        return KEYWORDS.contains(previous)
+                || (previous.startsWith("_") && !labels.getLast().startsWith("_"));
     }
 
     /**

@@ -672,6 +672,25 @@ class DnsQueryHandlerTest {
         assertThat(udp("dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.NXDOMAIN);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"web.service.far", "web.service.far.dc", "_web._tcp.far"})
+    void resolvesNameInDatacenterThatIsNotListed(String name) throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of()).service("a", "web", "", 80, "passing");
+        catalog.forgetDatacenters();
+        DnsQueryHandler handler = handler("");
+        Message web = query(name + ".consul.", Type.SRV);
+        Message other = query(name.replace("far", "dc2") + ".consul.", Type.SRV);
+        assertThat(records(udp(handler, web))).hasSize(1);
+        assertThat(udp(handler, other).getRcode()).isEqualTo(Rcode.NXDOMAIN);
+
+        // The local servers restart while the datacenter is unreachable.
+        catalog.down();
+        catalog.simulateIncompleteDiscovery();
+
+        assertThat(records(udp(handler, web))).hasSize(1);
+        assertThat(udp(handler, other).getRcode()).isEqualTo(Rcode.SERVFAIL);
+    }
+
     @Test
     void returnsNotimpForOtherOpcodesAndZoneTransfers() throws IOException {
         Message query = query("web.service.consul.", Type.A);

@@ -30,6 +30,7 @@ final class StubCatalog implements ServerClient {
     private long index = 10;
     private boolean up = true;
     private boolean allFound = true;
+    private List<String> listed = List.of("far");
 
     void down() {
         up = false;
@@ -38,6 +39,11 @@ final class StubCatalog implements ServerClient {
     /** Simulates servers that have not yet discovered all datacenters. */
     void simulateIncompleteDiscovery() {
         allFound = false;
+    }
+
+    /** Simulates an agent that has not yet received the list of datacenters. */
+    void forgetDatacenters() {
+        listed = List.of();
     }
 
     StubCatalog node(String name, String address, Map<String, String> meta) {
@@ -159,15 +165,16 @@ final class StubCatalog implements ServerClient {
 
     @Override
     public List<String> datacenters() {
-        return List.of("far");
+        return listed;
     }
 
     /**
-     * Returns this catalog for the remote datacenter {@code far}, and throws for any other name.
+     * Returns this catalog for the remote datacenter {@code far} while it is up, and throws
+     * otherwise.
      */
     @Override
     public ServerClient in(String datacenter) {
-        if (datacenters().contains(datacenter)) {
+        if (up && datacenter.equals("far")) {
             return this;
         }
         throw allFound
