@@ -408,9 +408,9 @@ final class DnsCatalogCache {
         try {
             ApiResponse reply =
                     serverClient.call(request, isRemote ? REMOTE_READ_TIMEOUT : LOCAL_READ_TIMEOUT);
-            // Empty responses are not cached, so that queries for nonexistent names cannot evict
-            // useful entries.
-            if (mayBeCached && reply.body().length > "[]\n".length()) {
+            // The responses [] and null are not cached, so that queries for nonexistent names
+            // cannot evict useful entries.
+            if (mayBeCached && reply.body().length > "null\n".length()) {
                 remoteResponses.put(null, serverClient, request, reply);
             }
             return reply;

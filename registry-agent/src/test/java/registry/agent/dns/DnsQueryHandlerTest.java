@@ -656,12 +656,15 @@ class DnsQueryHandlerTest {
         Message web = query("web.service.far.consul.", Type.A);
         List<Record> found = udp(handler, web).getSection(Section.ANSWER);
         assertThat(found).hasSize(1);
-        assertThat(udp(handler, query("api.service.far.consul.", Type.A)).getRcode())
-                .isEqualTo(Rcode.NXDOMAIN);
+        List<String> missing = List.of("api.service.far.consul.", "b.node.far.consul.");
+        for (String name : missing) {
+            assertThat(udp(handler, query(name, Type.A)).getRcode()).isEqualTo(Rcode.NXDOMAIN);
+        }
         catalog.down();
         assertThat(udp(handler, web).getSection(Section.ANSWER)).isEqualTo(found);
-        assertThat(udp(handler, query("api.service.far.consul.", Type.A)).getRcode())
-                .isEqualTo(Rcode.SERVFAIL);
+        for (String name : missing) {
+            assertThat(udp(handler, query(name, Type.A)).getRcode()).isEqualTo(Rcode.SERVFAIL);
+        }
     }
 
     @Test

@@ -18,6 +18,7 @@ import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 
 /** An in-memory catalog behind the {@link ServerClient} interface. */
@@ -136,6 +137,9 @@ final class StubCatalog implements ServerClient {
         }
         if (request.route() == QueryEndpoint.EXECUTE && !queries.containsKey(request.name())) {
             throw ApiException.notFound("Query not found");
+        }
+        if (request.route() == CatalogEndpoint.NODE && !nodes.containsKey(request.name())) {
+            return ApiResponse.json(Json.write(null)).withIndex(index);
         }
         return ApiResponse.json(Json.write(body(request))).withIndex(index);
     }
