@@ -172,8 +172,8 @@ final class AclImporter {
      * an empty string for a missing time.
      */
     private static String decodeTime(JsonNode value) throws IOException {
-        byte[] bytes = value.isNull() || value.isMissingNode() ? null : value.binaryValue();
-        if (bytes == null || bytes.length < 13) {
+        byte[] bytes = MsgpackDecoder.bytesOf(value);
+        if (bytes.length < 13) {
             return "";
         }
         ByteBuffer in = ByteBuffer.wrap(bytes, 1, 12);

@@ -159,7 +159,7 @@ public final class ConsulExport {
         out.flush();
     }
 
-    private static void pack(MessagePacker out, @Nullable Object value) throws IOException {
+    static void pack(MessagePacker out, @Nullable Object value) throws IOException {
         switch (value) {
             case null -> out.packNil();
             case Boolean flag -> out.packBoolean(flag);

@@ -69,6 +69,17 @@ final class MsgpackDecoder {
         };
     }
 
+    /**
+     * Returns the content of a decoded byte array, which is a string if it happens to be valid
+     * UTF-8. The result is empty for a null or missing value.
+     */
+    static byte[] bytesOf(JsonNode value) throws IOException {
+        if (value.isTextual()) {
+            return value.textValue().getBytes(StandardCharsets.UTF_8);
+        }
+        return value.isBinary() ? value.binaryValue() : new byte[0];
+    }
+
     private static ObjectNode map(MessageUnpacker in, boolean isKvEntry, int depth)
             throws IOException {
         ObjectNode map = JSON.objectNode();

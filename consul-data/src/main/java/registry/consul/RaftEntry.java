@@ -3,7 +3,6 @@ package registry.consul;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.CodedInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
@@ -53,20 +52,12 @@ record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk c
         } catch (MessagePackException e) {
             throw new IOException("an entry of Consul's Raft log is not valid MessagePack", e);
         }
-        byte[] extensions = bytes(entry.path("Extensions"));
+        byte[] extensions = MsgpackDecoder.bytesOf(entry.path("Extensions"));
         return new RaftEntry(
                 entry.path("Index").longValue(),
                 entry.path("Term").longValue(),
                 entry.path("Type").intValue(),
-                bytes(entry.path("Data")),
+                MsgpackDecoder.bytesOf(entry.path("Data")),
                 extensions.length == 0 ? null : Chunk.of(extensions));
-    }
-
-    private static byte[] bytes(JsonNode value) throws IOException {
-        return value.isBinary()
-                ? value.binaryValue()
-                : value.isTextual()
-                        ? value.textValue().getBytes(StandardCharsets.UTF_8)
-                        : new byte[0];
     }
 }
