@@ -3,6 +3,7 @@ package registry.consul;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -11,6 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -62,6 +64,35 @@ final class AclImporter {
             case null, default ->
                     deleteEach(strings(request.path("RoleIDs")), AclOp.DeleteRole::new);
         };
+    }
+
+    /**
+     * Converts a command of the legacy ACL API, which Consul supported until 1.10. Such a command
+     * identifies a token by its secret.
+     *
+     * <p>Returns null if the token has not been imported. A new token has no AccessorID until
+     * Consul's leader, since 1.4, upgrades it with another command.
+     */
+    static @Nullable Op<?> legacyCommand(
+            State state, JsonNode request, Map<String, Integer> skipped) throws IOException {
+        JsonNode legacy = request.path("ACL");
+        AclToken token = AclTables.bySecret(state, legacy.path("ID").asText());
+        if (token == null) {
+            MessageType.countSkipped(MessageType.ACL.ordinal(), skipped);
+            return null;
+        }
+        if (request.path("Op").asText().equals("delete")) {
+            return new AclOp.DeleteTokens(List.of(AclTables.key(token)));
+        }
+        return token(
+                JsonNodeFactory.instance
+                        .objectNode()
+                        .put("AccessorID", token.accessorId())
+                        .put("SecretID", token.secretId())
+                        .put("CreateTime", encodeTime(token.createTime()))
+                        .put("Description", legacy.path("Name").asText())
+                        .put("Type", legacy.path("Type").asText())
+                        .put("Rules", legacy.path("Rules").asText()));
     }
 
     private static Op<?> deleteEach(List<String> ids, Function<String, Op<?>> deletion) {

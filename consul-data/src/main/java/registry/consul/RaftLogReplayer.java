@@ -107,6 +107,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             case TXN -> txn(request);
             // Tombstone garbage collection does not need to be replayed.
             case TOMBSTONE -> null;
+            case ACL -> AclImporter.legacyCommand(state, request, skipped);
             case ACL_BOOTSTRAP,
                     ACL_TOKEN,
                     ACL_TOKEN_DELETE,

@@ -12,7 +12,11 @@ import org.junit.jupiter.api.Test;
 import org.msgpack.core.MessageBufferPacker;
 import org.msgpack.core.MessagePack;
 import registry.api.AclToken;
+import registry.common.acl.DefaultPolicy;
+import registry.common.acl.Permission;
+import registry.common.acl.Resource;
 import registry.server.acl.AclTables;
+import registry.server.acl.StateTokenResolver;
 import registry.server.state.State;
 
 /** Tests commands that the recorded Raft logs do not contain. */
@@ -54,6 +58,47 @@ class RaftLogReplayerTest {
 
     private static String timeAfter(String start, Random random) {
         return Instant.parse(start).plusNanos(random.nextLong(1L << 58)).toString();
+    }
+
+    @Test
+    void appliesUpdatesAndDeletionsOfLegacyApi() throws IOException {
+        String write = "key \"\" { policy = \"write\" }";
+        for (String secret : List.of("kept", "narrowed", "revoked")) {
+            replayLegacy("set", secret, write);
+            // The leader upgrades a new legacy token by giving it an AccessorID.
+            Map<String, Object> upgraded =
+                    Map.of(
+                            "AccessorID",
+                            "id-" + secret,
+                            "SecretID",
+                            secret,
+                            "Type",
+                            "client",
+                            "Rules",
+                            write,
+                            "CreateTime",
+                            AclImporter.encodeTime("2020-01-01T00:00:00Z"));
+            replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(upgraded)));
+        }
+        replayLegacy("set", "narrowed", write + " key \"a\" { policy = \"deny\" }");
+        replayLegacy("delete", "revoked", "");
+        replayLegacy("delete", "unknown", "");
+
+        State state = replayer.state();
+        assertThat(AclTables.tokens(state))
+                .extracting(AclToken::accessorId)
+                .containsExactly("id-kept", "id-narrowed");
+        var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
+        assertThat(resolver.resolve(state, "kept").allows(Permission.write(Resource.KEY, "a/1")))
+                .isTrue();
+        var narrowed = resolver.resolve(state, "narrowed");
+        assertThat(narrowed.allows(Permission.write(Resource.KEY, "a/1"))).isFalse();
+        assertThat(narrowed.allows(Permission.write(Resource.KEY, "b"))).isTrue();
+    }
+
+    private void replayLegacy(String op, String secret, String rules) throws IOException {
+        var token = Map.of("ID", secret, "Name", "app", "Type", "client", "Rules", rules);
+        replay(MessageType.ACL, Map.of("Op", op, "ACL", token));
     }
 
     /** Appends a command to the log. */
