@@ -55,6 +55,10 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             JsonNode request =
                     MsgpackDecoder.read(
                             MessagePack.newDefaultUnpacker(command, 1, command.length - 1), false);
+            if (ForeignData.skip(request, skipped)) {
+                return;
+            }
+            ForeignData.removeFromBatch(request, skipped);
             Op<?> op = op(type, request);
             if (op != null) {
                 apply(index, op);

@@ -53,9 +53,7 @@ final class SnapshotImporter {
 
     /** Imports a row, or counts it as skipped. */
     void add(int type, JsonNode row) throws IOException {
-        if (isForeign(row) || isForeign(row.path("Service")) || isForeign(row.path("Check"))) {
-            ImportReport.count(
-                    skipped, "rows from cluster peers or non-default namespaces or partitions");
+        if (ForeignData.skip(row, skipped)) {
             return;
         }
         try {
@@ -85,17 +83,6 @@ final class SnapshotImporter {
                     skipped,
                     "rows of type " + MessageType.title(type) + " that could not be parsed");
         }
-    }
-
-    private static boolean isForeign(JsonNode row) {
-        return !isDefault(row, "Namespace")
-                || !isDefault(row, "Partition")
-                || !row.path("PeerName").asText().isEmpty();
-    }
-
-    private static boolean isDefault(JsonNode row, String field) {
-        String name = row.path(field).asText();
-        return name.isEmpty() || name.equals("default") || name.equals("null");
     }
 
     private void registration(JsonNode row) throws IOException {

@@ -9,6 +9,8 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.msgpack.core.MessageBufferPacker;
 import org.msgpack.core.MessagePack;
 import registry.api.AclToken;
@@ -17,6 +19,8 @@ import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.server.acl.AclTables;
 import registry.server.acl.StateTokenResolver;
+import registry.server.catalog.CatalogTable;
+import registry.server.kv.KvTable;
 import registry.server.state.State;
 
 /** Tests commands that the recorded Raft logs do not contain. */
@@ -99,6 +103,35 @@ class RaftLogReplayerTest {
     private void replayLegacy(String op, String secret, String rules) throws IOException {
         var token = Map.of("ID", secret, "Name", "app", "Type", "client", "Rules", rules);
         replay(MessageType.ACL, Map.of("Op", op, "ACL", token));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"Namespace", "Partition", "PeerName"})
+    void skipsCommandsOutsideDefaultScope(String scope) throws IOException {
+        replay(MessageType.REGISTER, Map.of("Node", "local", "Address", "10.0.0.1", scope, ""));
+        replay(MessageType.KVS, Map.of("Op", "set", "DirEnt", Map.of("Key", "local")));
+
+        replay(MessageType.REGISTER, Map.of("Node", "other", "Address", "10.0.0.2", scope, "x"));
+        var service = Map.of("ID", "web", "Service", "web", scope, "x");
+        replay(
+                MessageType.REGISTER,
+                Map.of("Node", "local", "Address", "10.0.0.1", "Service", service));
+        replay(MessageType.DEREGISTER, Map.of("Node", "local", scope, "x"));
+        replay(
+                MessageType.KVS,
+                Map.of("Op", "delete", "DirEnt", Map.of("Key", "local", scope, "x")));
+        var other = Map.of("KV", Map.of("Verb", "set", "DirEnt", Map.of("Key", "x", scope, "x")));
+        var local = Map.of("KV", Map.of("Verb", "set", "DirEnt", Map.of("Key", "txn")));
+        replay(MessageType.TXN, Map.of("Ops", List.of(other, local)));
+        var token = Map.of("AccessorID", "a", "SecretID", "s", scope, "x");
+        replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
+
+        State state = replayer.state();
+        assertThat(state.table(CatalogTable.NODES).rows()).containsOnlyKeys("local");
+        assertThat(state.table(CatalogTable.INSTANCES).rows()).isEmpty();
+        assertThat(state.table(KvTable.PAIRS).rows()).containsOnlyKeys("local", "txn");
+        assertThat(AclTables.tokens(state)).isEmpty();
+        assertThat(skipped.values()).containsExactly(6);
     }
 
     /** Appends a command to the log. */

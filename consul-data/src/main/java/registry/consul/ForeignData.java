@@ -1,0 +1,54 @@
+package registry.consul;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The data of cluster peers and of non-default namespaces and partitions. An import skips it,
+ * because its names can collide with those of the cluster's own data.
+ */
+final class ForeignData {
+    /** The fields in which a row, a command or a transaction step holds its object. */
+    private static final List<String> OBJECTS =
+            List.of("Check", "DirEnt", "KV", "Node", "Query", "Service", "Session");
+
+    /** The fields in which a command holds a batch of objects or steps. */
+    private static final List<String> BATCHES =
+            List.of("AuthMethods", "BindingRules", "Ops", "Policies", "Roles", "Tokens");
+
+    private ForeignData() {}
+
+    /** Counts a row or command in {@code skipped} and returns true if it is foreign. */
+    static boolean skip(JsonNode value, Map<String, Integer> skipped) {
+        boolean isForeign = isForeign(value);
+        if (isForeign) {
+            ImportReport.count(
+                    skipped, "rows from cluster peers or non-default namespaces or partitions");
+        }
+        return isForeign;
+    }
+
+    /** Removes the foreign elements from a command's batch, and counts them in {@code skipped}. */
+    static void removeFromBatch(JsonNode command, Map<String, Integer> skipped) {
+        for (String field : BATCHES) {
+            if (command.path(field) instanceof ArrayNode batch) {
+                batch.removeIf(element -> skip(element, skipped));
+            }
+        }
+    }
+
+    private static boolean isForeign(JsonNode value) {
+        return value.isObject()
+                && (!isDefault(value, "Namespace")
+                        || !isDefault(value, "Partition")
+                        || !value.path("PeerName").asText("").isEmpty()
+                        || OBJECTS.stream().map(value::path).anyMatch(ForeignData::isForeign));
+    }
+
+    private static boolean isDefault(JsonNode value, String field) {
+        String name = value.path(field).asText("");
+        return name.isEmpty() || name.equals("default");
+    }
+}
