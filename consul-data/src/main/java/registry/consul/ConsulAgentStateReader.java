@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
@@ -25,7 +26,8 @@ import registry.common.os.DurableFiles;
  * directory.
  *
  * @param services the services, as bodies of {@code PUT /v1/agent/service/register}
- * @param checks the checks, as bodies of {@code PUT /v1/agent/check/register}
+ * @param checks the checks, as bodies of {@code PUT /v1/agent/check/register}. They include the
+ *     checks of maintenance mode, which that route rejects.
  * @param unreadable each file that could not be imported, with the reason
  */
 public record ConsulAgentStateReader(
@@ -84,8 +86,7 @@ public record ConsulAgentStateReader(
                     JsonNode json = Json.tree(Files.readAllBytes(file));
                     // Skip definitions that came from configuration files, because the agent loads
                     // those files itself.
-                    ObjectNode body =
-                            text(json, "Source").equals("local") ? null : reader.apply(json);
+                    ObjectNode body = isFromConfigFile(json) ? null : reader.apply(json);
                     if (body != null) {
                         read.add(body);
                     }
@@ -95,6 +96,12 @@ public record ConsulAgentStateReader(
             }
         }
         return read;
+    }
+
+    /** Consul also gives the checks of maintenance mode the source of a configuration file. */
+    private static boolean isFromConfigFile(JsonNode file) {
+        return text(file, "Source").equals("local")
+                && !HealthCheck.isMaintenance(text(file.path("Check"), "CheckID"));
     }
 
     private static ObjectNode service(JsonNode file) {
@@ -146,7 +153,8 @@ public record ConsulAgentStateReader(
         }
         return body.put("ID", id)
                 .put("Status", statuses.getOrDefault(id, text(check, "Status")))
-                .put("Token", text(file, "Token"));
+                // Maintenance mode must not depend on the token of the operator who enabled it.
+                .put("Token", HealthCheck.isMaintenance(id) ? "" : text(file, "Token"));
     }
 
     private static String text(JsonNode object, String field) {

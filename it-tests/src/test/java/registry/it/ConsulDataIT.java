@@ -56,12 +56,46 @@ final class ConsulDataIT {
                     .containsPattern("KVS +308 ");
 
             agent.client().put("/v1/kv/a", new byte[] {1}, WAIT_TIMEOUT);
-            Launcher.Result imported = Launcher.run(http, "import", dataDir("plain").toString());
+            Path data = dataDir("plain");
+            enableMaintenance(data, "_node_maintenance", "");
+            enableMaintenance(data, "_service_maintenance:web-1", "web-1");
+            Launcher.Result imported = Launcher.run(http, "import", data.toString());
             assertThat(imported.out())
                     .startsWith("Imported from Consul: keys: 308, ")
-                    .endsWith("Registered services: 1\nRegistered checks: 1\n");
+                    .endsWith("Registered services: 1\nRegistered checks: 3\n");
+            assertThat(Launcher.run(http, "maint").out()).contains("Node:", "web-1", "new disk");
             assertThat(keys(agent)).isEqualTo(308);
             assertThat(agent.get("/v1/agent/service/web-1").text()).contains("\"Port\":8080");
+        }
+    }
+
+    /** Writes the file in which Consul stores the maintenance mode of a node or service. */
+    private static void enableMaintenance(Path data, String checkId, String serviceId)
+            throws Exception {
+        Files.writeString(
+                data.resolve("checks").resolve(checkId),
+                """
+                {"Check":{"CheckID":"%s","Name":"Maintenance Mode","Status":"critical","Notes":"new disk",
+                 "ServiceID":"%s","Type":"maintenance"},"ChkType":null,"Token":"","Source":"local"}
+                """
+                        .formatted(checkId, serviceId));
+    }
+
+    @Test
+    void keepsMaintenanceModeOnFirstStart() throws Exception {
+        Path data = dataDir("plain");
+        enableMaintenance(data, "_node_maintenance", "");
+        enableMaintenance(data, "_service_maintenance:web-1", "web-1");
+        try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
+            assertThat(Launcher.run(agent.http(), "maint").out())
+                    .contains("Node:", "web-1", "new disk");
+            Awaitility.await()
+                    .untilAsserted(() ->
+                            assertThat(agent.get("/v1/health/state/critical").text())
+                                    .contains("_node_maintenance", "_service_maintenance:web-1"));
+
+            assertThat(Launcher.run(agent.http(), "maint", "-disable").exit()).isZero();
+            assertThat(agent.get("/v1/agent/checks").text()).doesNotContain("_node_maintenance");
         }
     }
 

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
+import registry.api.HealthCheck;
 import registry.api.compat.ConsulVersion;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
@@ -359,7 +360,11 @@ public final class SnapshotCommands {
         int registered = 0;
         for (ObjectNode body : bodies) {
             try {
-                agent.putJson(IMPORT_FAILED, "/v1/agent/%s/register".formatted(kind), body);
+                if (kind.equals("check") && HealthCheck.isMaintenance(body.path("ID").asText())) {
+                    enableMaintenance(agent, body);
+                } else {
+                    agent.putJson(IMPORT_FAILED, "/v1/agent/%s/register".formatted(kind), body);
+                }
                 registered++;
             } catch (CommandException e) {
                 terminal.printError(
@@ -367,5 +372,18 @@ public final class SnapshotCommands {
             }
         }
         terminal.println("Registered %ss: %d".formatted(kind, registered));
+    }
+
+    private static void enableMaintenance(AgentConnection agent, JsonNode check) {
+        String service = check.path("ServiceID").asText();
+        agent.call(
+                IMPORT_FAILED,
+                "PUT",
+                service.isEmpty()
+                        ? "/v1/agent/maintenance"
+                        : UrlQuery.path("/v1/agent/service/maintenance/", service),
+                new UrlQuery()
+                        .add("enable", "true")
+                        .addIfNotEmpty("reason", check.path("Notes").asText()));
     }
 }
