@@ -27,6 +27,7 @@ import registry.server.preparedquery.QueryOp;
 import registry.server.session.SessionOp;
 import registry.server.state.Op;
 import registry.server.state.State;
+import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /** Applies the commands of Consul's Raft log to an imported state. */
@@ -105,7 +106,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             case DEREGISTER ->
                     new CatalogOp.Deregister(
                             ConsulStructMapper.record(request, CatalogDeregistration.class));
-            case KVS -> new KvOp.Write(write(request));
+            case KVS -> kvOp(write(request));
             case SESSION -> session(request);
             case PREPARED_QUERY -> query(request);
             case TXN -> txn(request);
@@ -130,6 +131,36 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                 yield null;
             }
         };
+    }
+
+    private static Op<?> kvOp(KvWrite write) {
+        return tx -> {
+            if (new KvOp.Write(write).apply(tx)
+                    && (write.verb() == KvWrite.Verb.SET || write.verb() == KvWrite.Verb.CAS)) {
+                resetLockIndex(tx, write.key());
+            }
+            return true;
+        };
+    }
+
+    /**
+     * Resets a key's lock index, as Consul does in {@code set} and {@code cas}. That advances the
+     * ModifyIndex even if the value is unchanged, and a later check-and-set in the log expects it.
+     */
+    private static void resetLockIndex(Tx tx, String key) {
+        KvPair pair = KvTable.get(tx, key);
+        if (pair != null && pair.lockIndex() != 0) {
+            tx.put(
+                    KvTable.PAIRS,
+                    new KvPair(
+                            0,
+                            key,
+                            pair.flags(),
+                            pair.value(),
+                            pair.session(),
+                            pair.createIndex(),
+                            tx.index()));
+        }
     }
 
     private static KvWrite write(JsonNode request) throws IOException {
@@ -172,7 +203,17 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                             ? ConsulStructMapper.record(each, Txn.Op.class)
                             : new Txn.Op(kv(kv), null, null, null));
         }
-        return new TxnOp(new Txn(steps));
+        return tx -> {
+            if (new TxnOp(new Txn(steps)).apply(tx).results() != null) {
+                for (Txn.Op step : steps) {
+                    Txn.Kv kv = step.kv();
+                    if (kv != null && (kv.verb().equals("set") || kv.verb().equals("cas"))) {
+                        resetLockIndex(tx, kv.key());
+                    }
+                }
+            }
+            return true;
+        };
     }
 
     private static Txn.Kv kv(JsonNode step) throws IOException {

@@ -14,6 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.msgpack.core.MessageBufferPacker;
 import org.msgpack.core.MessagePack;
 import registry.api.AclToken;
+import registry.api.KvPair;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
@@ -132,6 +133,35 @@ class RaftLogReplayerTest {
         assertThat(state.table(KvTable.PAIRS).rows()).containsOnlyKeys("local", "txn");
         assertThat(AclTables.tokens(state)).isEmpty();
         assertThat(skipped.values()).containsExactly(6);
+    }
+
+    /** Consul resets the lock index in such a write, and therefore advances the ModifyIndex. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void appliesCasAfterUnchangedWriteToLockedKey(boolean inTxn) throws IOException {
+        String session = "11111111-2222-3333-4444-555555555555";
+        replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1"));
+        replay(
+                MessageType.SESSION,
+                Map.of("Op", "create", "Session", Map.of("ID", session, "Node", "n", "TTL", "")));
+        replayKv(inTxn, "lock", Map.of("Key", "k", "Value", "old", "Session", session));
+        replayKv(inTxn, "set", Map.of("Key", "k", "Value", "old"));
+        long modifyIndex = index;
+        replayKv(inTxn, "set", Map.of("Key", "k", "Value", "old"));
+        replayKv(inTxn, "cas", Map.of("Key", "k", "Value", "new", "ModifyIndex", modifyIndex));
+
+        KvPair pair = KvTable.get(replayer.state(), "k");
+        assertThat(pair.value()).asString().isEqualTo("new");
+        assertThat(pair.session()).isEqualTo(session);
+    }
+
+    private void replayKv(boolean inTxn, String verb, Map<String, ?> entry) throws IOException {
+        if (inTxn) {
+            var step = Map.of("KV", Map.of("Verb", verb, "DirEnt", entry));
+            replay(MessageType.TXN, Map.of("Ops", List.of(step)));
+        } else {
+            replay(MessageType.KVS, Map.of("Op", verb, "DirEnt", entry));
+        }
     }
 
     /** Appends a command to the log. */
