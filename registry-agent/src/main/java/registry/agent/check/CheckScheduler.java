@@ -9,6 +9,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -100,7 +101,7 @@ public final class CheckScheduler {
     /**
      * Starts a periodic check, or an alias check that follows the health of another node.
      *
-     * @param isPassing whether the check is passing until its first result
+     * @param status supplies the check's current status
      * @param restricted whether to block connections to link-local and cloud metadata addresses
      * @param servers the client with which an alias check reads the checks of another node
      * @param listener the consumer of results, which is called on the check's virtual thread.
@@ -109,7 +110,7 @@ public final class CheckScheduler {
      */
     public Job start(
             CheckDefinition definition,
-            boolean isPassing,
+            Supplier<String> status,
             boolean restricted,
             ServerClient servers,
             Consumer<CheckResult> listener) {
@@ -120,8 +121,7 @@ public final class CheckScheduler {
                     definition.id());
             interval = MIN_INTERVAL;
         }
-        return new PeriodicJob(definition, isPassing, restricted, servers, interval, listener)
-                .start();
+        return new PeriodicJob(definition, status, restricted, servers, interval, listener).start();
     }
 
     /**
@@ -176,6 +176,7 @@ public final class CheckScheduler {
         private final CheckKind kind;
         private final Check check;
         private final Check.Context context;
+        private final Supplier<String> status;
         private final boolean restricted;
         private final Duration interval;
         private final Consumer<CheckResult> listener;
@@ -190,7 +191,7 @@ public final class CheckScheduler {
 
         PeriodicJob(
                 CheckDefinition definition,
-                boolean isPassing,
+                Supplier<String> status,
                 boolean restricted,
                 ServerClient servers,
                 Duration interval,
@@ -199,9 +200,11 @@ public final class CheckScheduler {
             kind = Objects.requireNonNull(CheckKind.of(definition, kinds));
             check = kind.checkFor(definition);
             context = context(definition, check, servers);
+            this.status = status;
             this.restricted = restricted;
             this.interval = interval;
             this.listener = listener;
+            boolean isPassing = status.get().equals(HealthCheck.PASSING);
             AtomicInteger waiting = isPassing ? passingBeforeFirstRun : waitingForFirstRun;
             int others = waiting.getAndIncrement();
             Duration initialDelay =
@@ -308,7 +311,11 @@ public final class CheckScheduler {
                 return result;
             }
             int warningThreshold = definition.failuresBeforeWarning();
-            if (failed && warningThreshold > 0 && failures >= warningThreshold) {
+            // A warning would return a critical instance to DNS and to load balancers.
+            if (failed
+                    && warningThreshold > 0
+                    && failures >= warningThreshold
+                    && !status.get().equals(HealthCheck.CRITICAL)) {
                 return CheckResult.warning(result.output());
             }
             log.debug(

@@ -213,7 +213,7 @@ final class LocalChecks implements AutoCloseable {
             job =
                     scheduler.start(
                             check.definition,
-                            localTables.withLock(() -> Severity.of(check.view) == Severity.PASSING),
+                            () -> localTables.withLock(() -> check.view.status()),
                             blockLinkLocal,
                             new AgentTokenClient(servers, () -> localTables.aliasToken(check)),
                             result -> updateStatus(check, result));

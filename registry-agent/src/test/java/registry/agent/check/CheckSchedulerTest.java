@@ -15,6 +15,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,7 @@ import registry.common.tls.TlsFiles;
 
 class CheckSchedulerTest {
     private static final Duration MINUTE = Duration.ofMinutes(1);
+    private static final Supplier<String> CRITICAL = () -> "critical";
 
     private final FakeServers servers = new FakeServers();
     private final CheckScheduler scheduler = scheduler(CheckKind.ALL);
@@ -36,7 +38,7 @@ class CheckSchedulerTest {
     void runsCheckPromptlyAndRepeatedly() throws Exception {
         scheduler.start(
                 Checks.script("a", Duration.ofMillis(100), "echo hi"),
-                false,
+                CRITICAL,
                 false,
                 servers,
                 results::add);
@@ -50,7 +52,7 @@ class CheckSchedulerTest {
     void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
                 scheduler.start(
-                        Checks.script("a", MINUTE, "true"), false, false, servers, results::add);
+                        Checks.script("a", MINUTE, "true"), CRITICAL, false, servers, results::add);
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -63,7 +65,7 @@ class CheckSchedulerTest {
         job.complete(
                 scheduler.start(
                         Checks.script("a", MINUTE, "true"),
-                        false,
+                        CRITICAL,
                         false,
                         servers,
                         result -> {
@@ -113,7 +115,7 @@ class CheckSchedulerTest {
     void reportsResultOnlyAfterThresholdIsReached() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(countingCheck(exit, 3, 0, 2), false, false, servers, results::add);
+                scheduler.start(countingCheck(exit, 3, 0, 2), CRITICAL, false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -130,7 +132,7 @@ class CheckSchedulerTest {
     void reportsWarningBeforeCriticalThreshold() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(countingCheck(exit, 0, 2, 3), false, false, servers, results::add);
+                scheduler.start(countingCheck(exit, 0, 2, 3), () -> "passing", false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
@@ -162,7 +164,7 @@ class CheckSchedulerTest {
         CheckScheduler.Job job =
                 scheduler.start(
                         Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"),
-                        false,
+                        CRITICAL,
                         false,
                         servers,
                         results::add);
@@ -195,7 +197,7 @@ class CheckSchedulerTest {
                         CheckDefinition.class);
 
         scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
-                .start(definition, false, false, servers, results::add);
+                .start(definition, CRITICAL, false, servers, results::add);
 
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }
@@ -217,7 +219,7 @@ class CheckSchedulerTest {
                 Checks.check("a", check -> check.put("Broken", thrown).put("Interval", "1m"));
         CheckScheduler.Job job =
                 scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
-                        .start(definition, false, false, servers, results::add);
+                        .start(definition, CRITICAL, false, servers, results::add);
 
         for (int run = 0; run < 2; run++) {
             CheckResult result = results.poll(WAKEUP_SECONDS, SECONDS);

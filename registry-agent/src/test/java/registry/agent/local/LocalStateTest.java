@@ -818,6 +818,30 @@ class LocalStateTest {
         awaitWakeUp().until(() -> servers.services("n1").containsKey("web"));
     }
 
+    @ParameterizedTest
+    @CsvSource({"critical, critical", "passing, warning"})
+    void failureBelowTheCriticalThresholdNeverImprovesACheck(String initial, String expected) {
+        Path runs = dir.resolve("runs");
+        List<String> args = List.of("/bin/sh", "-c", "echo >>" + runs + "; exit 2");
+        state.reload(
+                files(
+                        Checks.check(
+                                "s",
+                                json ->
+                                        json.putPOJO("Args", args)
+                                                .put("Interval", "1h")
+                                                .put("Status", initial)
+                                                .put("FailuresBeforeWarning", 1)
+                                                .put("FailuresBeforeCritical", 3))));
+        awaitWakeUp().until(() -> Files.exists(runs) && Files.size(runs) == 1);
+
+        // The second run starts after the first result has been recorded.
+        state.runCheck(ALLOW_ALL, "s");
+        awaitWakeUp().until(() -> Files.size(runs) == 2);
+
+        assertThat(status("s")).isEqualTo(expected);
+    }
+
     @Test
     void killsRunningScriptsOnClose() throws Exception {
         Path pid = dir.resolve("pid");
