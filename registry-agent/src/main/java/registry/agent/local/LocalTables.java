@@ -189,19 +189,15 @@ final class LocalTables {
 
     /**
      * Computes the result of an alias check whose target is on this node. The result is the worst
-     * status among the node-level checks and the checks of the aliased service. The alias check
-     * itself is not counted. If the aliased service is not registered, the result is critical.
+     * status among the {@link #aliasedChecks}. If the aliased service is not registered, the result
+     * is critical.
      */
     synchronized CheckResult evaluateAlias(LocalCheck alias, Predicate<Permission> hasPermission) {
         String service = alias.definition.aliasService();
-        List<HealthCheck> others =
-                checksOf(service).stream()
-                        .filter(check -> !check.checkId().equals(alias.id()))
-                        .toList();
         return AliasCheck.evaluate(
                 alias.definition.aliasNode(),
                 service,
-                others,
+                aliasedChecks(alias),
                 services.containsKey(service),
                 check ->
                         hasPermission.test(
@@ -210,13 +206,29 @@ final class LocalTables {
                                         : Permission.read(Resource.SERVICE, check.serviceName())));
     }
 
+    /**
+     * Returns the node-level checks and the checks of the aliased service, without the alias itself
+     * and without the node's local aliases. Every local alias would depend on those, so they would
+     * keep each other critical after their targets have recovered.
+     */
+    private synchronized List<HealthCheck> aliasedChecks(LocalCheck alias) {
+        List<HealthCheck> found = new ArrayList<>();
+        for (HealthCheck check : checksOf(alias.definition.aliasService())) {
+            boolean isNodeAlias =
+                    check.serviceId().isEmpty() && aliases.contains(entry(check.checkId()));
+            if (!isNodeAlias && !check.checkId().equals(alias.id())) {
+                found.add(check);
+            }
+        }
+        return found;
+    }
+
     /** Returns whether a local alias is critical only because of provisional results. */
     // The lambda runs inside this synchronized method, so it holds the lock.
     @SuppressWarnings("GuardedBy")
     synchronized boolean mirrorsProvisionalResults(LocalCheck alias) {
         List<LocalCheck> critical =
-                checksOf(alias.definition.aliasService()).stream()
-                        .filter(check -> !check.checkId().equals(alias.id()))
+                aliasedChecks(alias).stream()
                         .filter(check -> Severity.of(check) == Severity.CRITICAL)
                         .map(check -> entry(check.checkId()))
                         .toList();
