@@ -245,7 +245,8 @@ public final class CheckScheduler {
         }
 
         private void runOnce() throws InterruptedException {
-            CheckResult result = applyThresholds(runCheck());
+            // An alias check has one result per change, so a threshold would delay it for minutes.
+            CheckResult result = kind.hasInterval() ? applyThresholds(runCheck()) : runCheck();
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }

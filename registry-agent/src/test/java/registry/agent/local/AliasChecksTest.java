@@ -6,16 +6,21 @@ import static registry.agent.local.LocalFixture.await;
 import static registry.agent.local.LocalFixture.service;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
+import registry.api.HealthCheck;
+import registry.api.NodeService;
 import registry.common.task.VirtualClock;
 
 class AliasChecksTest {
@@ -50,7 +55,47 @@ class AliasChecksTest {
         }
     }
 
+    @Test
+    void remoteAliasIgnoresThresholds() {
+        setRemote("passing", "");
+        register(
+                "web",
+                remoteAlias(
+                        json ->
+                                json.put("SuccessBeforePassing", 100)
+                                        .put("FailuresBeforeCritical", 100)));
+        await(() -> assertThat(alias().status()).isEqualTo("passing"));
+
+        setRemote("critical", "");
+
+        await(() -> assertThat(alias().status()).isEqualTo("critical"));
+    }
+
     private void register(String id, CheckDefinition... checks) {
         local.state.addService(ALLOW_ALL, service(id, id, checks), false);
+    }
+
+    private static CheckDefinition remoteAlias(Consumer<ObjectNode> fields) {
+        return Checks.check(
+                "alias",
+                json -> fields.accept(json.put("AliasNode", "n2").put("AliasService", "db")));
+    }
+
+    private HealthCheck alias() {
+        return local.state.checks().get("alias");
+    }
+
+    private void setRemote(String status, String output) {
+        servers.registerExternally(
+                "n2",
+                NodeService.of("db", "db", List.of(), null, 80),
+                HealthCheck.of(check -> {
+                    check.node = "n2";
+                    check.checkId = "beat";
+                    check.name = "beat";
+                    check.serviceId = "db";
+                    check.status = status;
+                    check.output = output;
+                }));
     }
 }
