@@ -33,7 +33,7 @@ public final class AliasCheck {
         String output = "No checks found.";
         HealthCheck worst = null;
         for (HealthCheck check : checks) {
-            if (!check.serviceId().isEmpty() && !check.serviceId().equalsIgnoreCase(service)) {
+            if (!affects(check, service)) {
                 continue;
             }
             output = "All checks passing.";
@@ -49,6 +49,11 @@ public final class AliasCheck {
                 isReadable.test(worst)
                         ? "Aliased check \"" + worst.name() + "\" failing: " + worst.output()
                         : "Aliased check failing. Details are hidden because the alias check's token has no permission to read the failing check.");
+    }
+
+    /** Returns whether a check belongs to the service with this ID or to the node. */
+    static boolean affects(HealthCheck check, String service) {
+        return check.serviceId().isEmpty() || check.serviceId().equalsIgnoreCase(service);
     }
 
     private static int severity(HealthCheck check) {

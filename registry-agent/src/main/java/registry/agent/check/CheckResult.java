@@ -5,8 +5,19 @@ import registry.api.HealthCheck;
 /**
  * The result of one check run. The output is human-readable text. Any response body or command
  * output in it is already truncated to the check's output limit.
+ *
+ * @param isProvisional whether the result says nothing new about the target, so that it must not
+ *     lead to a deregistration
  */
-public record CheckResult(String status, String output) {
+public record CheckResult(String status, String output, boolean isProvisional) {
+    public CheckResult(String status, String output) {
+        this(status, output, false);
+    }
+
+    CheckResult provisionalIf(boolean condition) {
+        return new CheckResult(status, output, condition);
+    }
+
     static CheckResult passing(String output) {
         return new CheckResult(HealthCheck.PASSING, output);
     }

@@ -12,6 +12,7 @@ import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.limit.DecodingMemory;
 import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
@@ -39,7 +40,8 @@ final class RemoteAliasCheck implements Check {
             return evaluate(context, reply);
         } catch (ApiException e) {
             index = 0;
-            return CheckResult.critical("Failure checking aliased node or service: " + e.text());
+            return CheckResult.critical("Failure checking aliased node or service: " + e.text())
+                    .provisionalIf(!e.kind().isRejection());
         }
     }
 
@@ -62,7 +64,8 @@ final class RemoteAliasCheck implements Check {
                                     checks.stream()
                                             .anyMatch(check ->
                                                     check.serviceId().equalsIgnoreCase(service)),
-                                    AliasCheck.evaluate(node, service, checks, true, _ -> true));
+                                    AliasCheck.evaluate(node, service, checks, true, _ -> true)
+                                            .provisionalIf(isMerelyOutdated(checks, service)));
                         });
         boolean exists =
                 service.isEmpty()
@@ -73,6 +76,18 @@ final class RemoteAliasCheck implements Check {
         return exists
                 ? summary.result()
                 : AliasCheck.evaluate(node, service, List.of(), false, _ -> true);
+    }
+
+    /** Returns whether the target is critical only because its results are outdated. */
+    private static boolean isMerelyOutdated(List<HealthCheck> checks, String service) {
+        List<HealthCheck> critical =
+                checks.stream()
+                        .filter(check -> AliasCheck.affects(check, service))
+                        .filter(check -> check.status().equals(HealthCheck.CRITICAL))
+                        .toList();
+        return !critical.isEmpty()
+                && critical.stream()
+                        .allMatch(check -> check.output().equals(HealthCheck.OUTDATED_OUTPUT));
     }
 
     private static boolean isRegistered(byte[] nodeServices, String service) {
@@ -104,12 +119,18 @@ final class RemoteAliasCheck implements Check {
         }
     }
 
+    /** Queries the leader or, if there is none, any server. */
     private static ApiResponse query(Context context, RpcRoute route, long minIndex)
             throws InterruptedException {
-        return context.servers()
-                .call(
-                        ServerRequest.of(route, context.definition().aliasNode())
-                                .waiting(minIndex, MAX_WAIT)
-                                .streamed(true));
+        ServerRequest request =
+                ServerRequest.of(route, context.definition().aliasNode()).streamed(true);
+        try {
+            return context.servers().call(request.waiting(minIndex, MAX_WAIT));
+        } catch (ApiException e) {
+            if (e.kind().isRejection()) {
+                throw e;
+            }
+            return context.servers().call(request.with(Consistency.STALE));
+        }
     }
 }

@@ -356,7 +356,8 @@ final class LocalChecks implements AutoCloseable {
     }
 
     private void updateStatus(LocalCheck check, CheckResult newResult) {
-        if (update(check, () -> newResult, Origin.RUN)) {
+        Origin origin = newResult.isProvisional() ? Origin.PROVISIONAL : Origin.RUN;
+        if (update(check, () -> newResult, origin)) {
             updateAliases();
         }
     }

@@ -4,15 +4,18 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAKEUP_SECONDS;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 import registry.agent.local.FakeServers;
+import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.tls.TlsFiles;
+import registry.rpc.ServerClient;
 
 class RemoteAliasCheckTest {
     private final FakeServers servers = new FakeServers();
@@ -39,6 +42,26 @@ class RemoteAliasCheckTest {
         } finally {
             job.stop();
         }
+    }
+
+    @Test
+    void readsFromAnyServerWhileThereIsNoLeader() throws Exception {
+        servers.registerExternally("n2", web(), check("passing"));
+        ServerClient withoutLeader =
+                request -> {
+                    if (!request.allowsStale()) {
+                        throw ApiException.noLeader();
+                    }
+                    return servers.call(request);
+                };
+
+        assertThat(new RemoteAliasCheck().run(context(withoutLeader)).status())
+                .isEqualTo("passing");
+    }
+
+    private static Check.Context context(ServerClient client) {
+        return new Check.Context(
+                Checks.alias("al", "n2", "web"), null, Duration.ZERO, 4096, client);
     }
 
     private static NodeService web() {

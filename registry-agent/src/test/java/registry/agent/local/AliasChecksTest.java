@@ -71,6 +71,21 @@ class AliasChecksTest {
         await(() -> assertThat(alias().status()).isEqualTo("critical"));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"no servers", "outdated target", "failing target"})
+    void remoteAliasDeregistersOnlyForAFailure(String cause) {
+        setRemote("critical", cause.equals("outdated target") ? HealthCheck.OUTDATED_OUTPUT : "");
+        if (cause.equals("no servers")) {
+            servers.down();
+        }
+        register("web", remoteAlias(json -> json.put("DeregisterCriticalServiceAfter", "1m")));
+        await(() -> assertThat(alias().output()).isNotEmpty());
+
+        clock.advance(Duration.ofMinutes(2));
+
+        assertThat(local.state.services()).hasSize(cause.equals("failing target") ? 0 : 1);
+    }
+
     private void register(String id, CheckDefinition... checks) {
         local.state.addService(ALLOW_ALL, service(id, id, checks), false);
     }
