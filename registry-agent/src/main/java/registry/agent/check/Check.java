@@ -26,7 +26,7 @@ public interface Check {
      * and is not thrown.
      *
      * <p>This method normally blocks for no longer than the check's timeout. However, an alias
-     * check of another node uses a blocking query, which can wait for up to five minutes.
+     * check of another node uses a blocking query, which can wait for up to a minute.
      *
      * @throws InterruptedException if the thread is interrupted, which aborts the check
      */

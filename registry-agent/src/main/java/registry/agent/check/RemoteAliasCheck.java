@@ -23,7 +23,11 @@ import registry.server.health.HealthEndpoint;
  * when the checks of that node change or the wait time expires.
  */
 final class RemoteAliasCheck implements Check {
-    private static final Duration MAX_WAIT = Duration.ofMinutes(5);
+    /** Also limits how long a query keeps using a token that the agent has replaced. */
+    private static final Duration MAX_WAIT = Duration.ofMinutes(1);
+
+    /** A service without checks comes and goes without ending the query. */
+    private static final Duration MAX_WAIT_WITHOUT_CHECKS = Duration.ofSeconds(5);
 
     private static final int MAX_RESPONSE_BYTES = 32 << 20;
 
@@ -31,13 +35,25 @@ final class RemoteAliasCheck implements Check {
     private static final Semaphore LARGE_RESPONSE = new Semaphore(1, true);
 
     private long index;
+    private Duration maxWait = MAX_WAIT;
 
     @Override
     public CheckResult run(Context context) throws InterruptedException {
+        String service = context.definition().aliasService();
         try {
-            ApiResponse reply = query(context, HealthEndpoint.NODE, index);
-            index = reply.index() < index ? 0 : reply.index();
-            return evaluate(context, reply);
+            Summary summary = readChecks(context, index);
+            if (service.isEmpty() || summary.hasServiceCheck()) {
+                maxWait = MAX_WAIT;
+                return summary.result();
+            }
+            maxWait = MAX_WAIT_WITHOUT_CHECKS;
+            ApiResponse services = query(context, CatalogEndpoint.NODE_SERVICES, 0);
+            if (read(services, body -> isRegistered(body, service))) {
+                // The service may have been registered with failing checks since the first query.
+                return readChecks(context, 0).result();
+            }
+            return AliasCheck.evaluate(
+                    context.definition().aliasNode(), service, List.of(), false, _ -> true);
         } catch (ApiException e) {
             index = 0;
             return CheckResult.critical("Failure checking aliased node or service: " + e.text())
@@ -48,34 +64,20 @@ final class RemoteAliasCheck implements Check {
     /** The part of a node's checks that an alias needs. */
     private record Summary(boolean hasServiceCheck, CheckResult result) {}
 
-    private static CheckResult evaluate(Context context, ApiResponse reply)
-            throws InterruptedException {
-        String node = context.definition().aliasNode();
-        String service = context.definition().aliasService();
-        Summary summary =
-                read(
-                        reply,
-                        body -> {
-                            List<HealthCheck> checks =
-                                    List.of(DecodingMemory.read(body, HealthCheck[].class));
-                            // The servers have already removed the checks that the token may not
-                            // read.
-                            return new Summary(
-                                    checks.stream()
-                                            .anyMatch(check ->
-                                                    check.serviceId().equalsIgnoreCase(service)),
-                                    AliasCheck.evaluate(node, service, checks, true, _ -> true)
-                                            .provisionalIf(isMerelyOutdated(checks, service)));
-                        });
-        boolean exists =
-                service.isEmpty()
-                        || summary.hasServiceCheck()
-                        || read(
-                                query(context, CatalogEndpoint.NODE_SERVICES, 0),
-                                body -> isRegistered(body, service));
-        return exists
-                ? summary.result()
-                : AliasCheck.evaluate(node, service, List.of(), false, _ -> true);
+    private Summary readChecks(Context context, long minIndex) throws InterruptedException {
+        ApiResponse reply = query(context, HealthEndpoint.NODE, minIndex);
+        index = reply.index() < index ? 0 : reply.index();
+        return read(reply, body -> summarize(context.definition(), body));
+    }
+
+    private static Summary summarize(CheckDefinition alias, byte[] nodeChecks) {
+        String service = alias.aliasService();
+        // The servers have already removed the checks that the token may not read.
+        List<HealthCheck> checks = List.of(DecodingMemory.read(nodeChecks, HealthCheck[].class));
+        return new Summary(
+                checks.stream().anyMatch(check -> check.serviceId().equalsIgnoreCase(service)),
+                AliasCheck.evaluate(alias.aliasNode(), service, checks, true, _ -> true)
+                        .provisionalIf(isMerelyOutdated(checks, service)));
     }
 
     /** Returns whether the target is critical only because its results are outdated. */
@@ -120,12 +122,12 @@ final class RemoteAliasCheck implements Check {
     }
 
     /** Queries the leader or, if there is none, any server. */
-    private static ApiResponse query(Context context, RpcRoute route, long minIndex)
+    private ApiResponse query(Context context, RpcRoute route, long minIndex)
             throws InterruptedException {
         ServerRequest request =
                 ServerRequest.of(route, context.definition().aliasNode()).streamed(true);
         try {
-            return context.servers().call(request.waiting(minIndex, MAX_WAIT));
+            return context.servers().call(request.waiting(minIndex, maxWait));
         } catch (ApiException e) {
             if (e.kind().isRejection()) {
                 throw e;

@@ -5,16 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAKEUP_SECONDS;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.local.FakeServers;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.tls.TlsFiles;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 
 class RemoteAliasCheckTest {
@@ -57,6 +61,41 @@ class RemoteAliasCheckTest {
 
         assertThat(new RemoteAliasCheck().run(context(withoutLeader)).status())
                 .isEqualTo("passing");
+    }
+
+    @Test
+    void seesTheChecksOfAServiceThatIsRegisteredBetweenItsQueries() throws Exception {
+        ServerClient registering =
+                request -> {
+                    ApiResponse response = servers.call(request);
+                    servers.registerExternally("n2", web(), check("critical"));
+                    return response;
+                };
+
+        assertThat(new RemoteAliasCheck().run(context(registering)).status()).isEqualTo("critical");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 60", "false, 5"})
+    void waitsOnlyBrieflyForAServiceWithoutChecks(boolean hasCheck, int seconds) throws Exception {
+        servers.registerExternally("n2", web());
+        if (hasCheck) {
+            servers.registerExternally("n2", web(), check("passing"));
+        }
+        List<Duration> waits = new ArrayList<>();
+        ServerClient timingOut =
+                request -> {
+                    if (request.minIndex() != 0) {
+                        waits.add(request.maxWait());
+                    }
+                    return servers.call(request.waiting(0, Duration.ZERO));
+                };
+        var alias = new RemoteAliasCheck();
+
+        alias.run(context(timingOut));
+        alias.run(context(timingOut));
+
+        assertThat(waits).containsExactly(Duration.ofSeconds(seconds));
     }
 
     private static Check.Context context(ServerClient client) {
