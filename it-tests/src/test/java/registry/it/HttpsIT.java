@@ -88,6 +88,25 @@ final class HttpsIT {
             assertThat(rejected.exit()).isEqualTo(1);
             assertThat(rejected.err())
                     .contains("client certificate", "-client-cert", "-client-key");
+
+            // Checks follow a changed path, so the old file no longer matters.
+            Path moved = Files.copy(certificates.ca(), directory.resolve("moved-ca.pem"));
+            agent.reconfigure("ca_file", moved.toString());
+            agent.reconfigure(
+                    "check",
+                    Map.of(
+                            "name",
+                            "after-reload",
+                            "http",
+                            "https://127.0.0.1:" + ports[5] + "/v1/status/leader",
+                            "interval",
+                            "1s"));
+            Files.writeString(certificates.ca(), Files.readString(certificates.cli()));
+            assertThat(registry(unix, "reload").exit()).isZero();
+            await().until(() ->
+                    local.get("/v1/health/state/passing", Duration.ofSeconds(10))
+                            .text()
+                            .contains("after-reload"));
         }
     }
 

@@ -98,6 +98,14 @@ record ConfigReloader(
         } catch (IOException e) {
             errors.add("RPC: " + e.getMessage());
         }
+        try {
+            // Checks must not adopt a certificate that was just rejected as expired.
+            if (errors.isEmpty()) {
+                local.reloadTls(next);
+            }
+        } catch (IOException e) {
+            errors.add("checks: " + e.getMessage());
+        }
         if (!errors.isEmpty()) {
             throw new ApiException(
                     ApiException.Kind.INTERNAL,

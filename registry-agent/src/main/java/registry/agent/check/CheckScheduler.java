@@ -1,5 +1,6 @@
 package registry.agent.check;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -66,11 +67,21 @@ public final class CheckScheduler {
         }
     }
 
+    private record Tls(TlsFiles files, ClientTls verifying, ClientTls skipVerify) {
+        static Tls of(TlsFiles files) {
+            var options =
+                    new ClientTls.Options("ca_file", "cert_file", "key_file", "tls_server_name");
+            return new Tls(
+                    files,
+                    new ClientTls(files, true, "", options),
+                    new ClientTls(files, false, "", options));
+        }
+    }
+
     private final List<CheckKind> kinds;
     private final RandomGenerator random;
     private final int outputMaxSize;
-    private final ClientTls verifyingTls;
-    private final ClientTls skipVerifyTls;
+    private volatile Tls tls;
     private final AtomicInteger waitingForFirstRun = new AtomicInteger();
     private final AtomicInteger passingBeforeFirstRun = new AtomicInteger();
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
@@ -87,9 +98,20 @@ public final class CheckScheduler {
         this.kinds = kinds;
         this.random = random;
         this.outputMaxSize = outputMaxSize;
-        var options = new ClientTls.Options("ca_file", "cert_file", "key_file", "tls_server_name");
-        verifyingTls = new ClientTls(tls, true, "", options);
-        skipVerifyTls = new ClientTls(tls, false, "", options);
+        this.tls = Tls.of(tls);
+    }
+
+    /**
+     * Makes the next run of each check use these files.
+     *
+     * @throws IOException if they are invalid, in which case the previous files stay in use
+     */
+    public void reloadTls(TlsFiles files) throws IOException {
+        if (!files.equals(tls.files())) {
+            Tls next = Tls.of(files);
+            next.verifying().load();
+            tls = next;
+        }
     }
 
     public int outputMaxSize(CheckDefinition definition) {
@@ -164,7 +186,7 @@ public final class CheckScheduler {
         return new Check.Context(
                 definition,
                 new CheckTls.Options(
-                        definition.tlsSkipVerify() ? skipVerifyTls : verifyingTls,
+                        definition.tlsSkipVerify() ? tls.skipVerify() : tls.verifying(),
                         definition.tlsServerName()),
                 timeout == null || !timeout.isPositive() ? check.defaultTimeout() : timeout,
                 outputMaxSize(definition),
@@ -175,7 +197,7 @@ public final class CheckScheduler {
         private final CheckDefinition definition;
         private final CheckKind kind;
         private final Check check;
-        private final Check.Context context;
+        private final ServerClient servers;
         private final Supplier<String> status;
         private final boolean restricted;
         private final Duration interval;
@@ -199,7 +221,7 @@ public final class CheckScheduler {
             this.definition = definition;
             kind = Objects.requireNonNull(CheckKind.of(definition, kinds));
             check = kind.checkFor(definition);
-            context = context(definition, check, servers);
+            this.servers = servers;
             this.status = status;
             this.restricted = restricted;
             this.interval = interval;
@@ -265,6 +287,7 @@ public final class CheckScheduler {
          */
         private CheckResult runCheck() throws InterruptedException {
             try (var _ = reserveBuffers()) {
+                Check.Context context = context(definition, check, servers);
                 return restricted ? TcpDialer.runRestricted(check, context) : check.run(context);
             } catch (RuntimeException | Error e) {
                 if (!unexpectedFailureLogged) {

@@ -1,5 +1,6 @@
 package registry.agent.local;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -194,6 +195,11 @@ public final class LocalState implements AutoCloseable {
     public void updateNode(Node node) {
         localTables.node(node);
         catalogSync.scheduleSync();
+    }
+
+    /** See {@link CheckScheduler#reloadTls}. */
+    public void reloadTls(AgentConfig next) throws IOException {
+        scheduler.reloadTls(next.checks().tls());
     }
 
     /** Sets whether check output is discarded. Takes effect with each check's next result. */

@@ -115,7 +115,8 @@ class CheckSchedulerTest {
     void reportsResultOnlyAfterThresholdIsReached() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(countingCheck(exit, 3, 0, 2), CRITICAL, false, servers, results::add);
+                scheduler.start(
+                        countingCheck(exit, 3, 0, 2), CRITICAL, false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -132,7 +133,12 @@ class CheckSchedulerTest {
     void reportsWarningBeforeCriticalThreshold() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(countingCheck(exit, 0, 2, 3), () -> "passing", false, servers, results::add);
+                scheduler.start(
+                        countingCheck(exit, 0, 2, 3),
+                        () -> "passing",
+                        false,
+                        servers,
+                        results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.warning("2\n"));

@@ -31,7 +31,11 @@ class RemoteAliasCheckTest {
     void mirrorsServiceOnAnotherNode() throws Exception {
         CheckScheduler.Job job =
                 scheduler.start(
-                        Checks.alias("al", "n2", "web"), () -> "critical", false, servers, results::add);
+                        Checks.alias("al", "n2", "web"),
+                        () -> "critical",
+                        false,
+                        servers,
+                        results::add);
         try {
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));

@@ -60,10 +60,8 @@ class AliasChecksTest {
         setRemote("passing", "");
         register(
                 "web",
-                remoteAlias(
-                        json ->
-                                json.put("SuccessBeforePassing", 100)
-                                        .put("FailuresBeforeCritical", 100)));
+                remoteAlias(json ->
+                        json.put("SuccessBeforePassing", 100).put("FailuresBeforeCritical", 100)));
         await(() -> assertThat(alias().status()).isEqualTo("passing"));
 
         setRemote("critical", "");
