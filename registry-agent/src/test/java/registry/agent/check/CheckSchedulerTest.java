@@ -15,7 +15,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -26,7 +25,6 @@ import registry.common.tls.TlsFiles;
 
 class CheckSchedulerTest {
     private static final Duration MINUTE = Duration.ofMinutes(1);
-    private static final Supplier<String> CRITICAL = () -> "critical";
 
     private final FakeServers servers = new FakeServers();
     private final CheckScheduler scheduler = scheduler(CheckKind.ALL);
@@ -38,7 +36,7 @@ class CheckSchedulerTest {
     void runsCheckPromptlyAndRepeatedly() throws Exception {
         scheduler.start(
                 Checks.script("a", Duration.ofMillis(100), "echo hi"),
-                CRITICAL,
+                () -> "critical",
                 false,
                 servers,
                 results::add);
@@ -52,7 +50,7 @@ class CheckSchedulerTest {
     void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
                 scheduler.start(
-                        Checks.script("a", MINUTE, "true"), CRITICAL, false, servers, results::add);
+                        Checks.script("a", MINUTE, "true"), () -> "critical", false, servers, results::add);
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -65,7 +63,7 @@ class CheckSchedulerTest {
         job.complete(
                 scheduler.start(
                         Checks.script("a", MINUTE, "true"),
-                        CRITICAL,
+                        () -> "critical",
                         false,
                         servers,
                         result -> {
@@ -116,7 +114,7 @@ class CheckSchedulerTest {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
                 scheduler.start(
-                        countingCheck(exit, 3, 0, 2), CRITICAL, false, servers, results::add);
+                        countingCheck(exit, 3, 0, 2), () -> "critical", false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -170,7 +168,7 @@ class CheckSchedulerTest {
         CheckScheduler.Job job =
                 scheduler.start(
                         Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"),
-                        CRITICAL,
+                        () -> "critical",
                         false,
                         servers,
                         results::add);
@@ -203,7 +201,7 @@ class CheckSchedulerTest {
                         CheckDefinition.class);
 
         scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
-                .start(definition, CRITICAL, false, servers, results::add);
+                .start(definition, () -> "critical", false, servers, results::add);
 
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }
@@ -225,7 +223,7 @@ class CheckSchedulerTest {
                 Checks.check("a", check -> check.put("Broken", thrown).put("Interval", "1m"));
         CheckScheduler.Job job =
                 scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
-                        .start(definition, CRITICAL, false, servers, results::add);
+                        .start(definition, () -> "critical", false, servers, results::add);
 
         for (int run = 0; run < 2; run++) {
             CheckResult result = results.poll(WAKEUP_SECONDS, SECONDS);
