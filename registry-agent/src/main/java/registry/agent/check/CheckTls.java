@@ -3,9 +3,12 @@ package registry.agent.check;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.util.Collections;
 import java.util.List;
 import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.SSLSessionContext;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.StandardConstants;
 import registry.common.net.IpAddresses;
@@ -43,6 +46,7 @@ public final class CheckTls {
     static Socket wrap(Socket plain, String host, Options options, String... protocols)
             throws IOException {
         String name = options.serverName.isEmpty() ? host : options.serverName;
+        preventResumption(options.tls);
         SSLSocket socket = options.tls.wrap(plain, name);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setApplicationProtocols(protocols);
@@ -52,5 +56,16 @@ public final class CheckTls {
         socket.setSSLParameters(parameters);
         socket.startHandshake();
         return socket;
+    }
+
+    /** A resumed session skips the verification, so an expired certificate would keep passing. */
+    private static void preventResumption(ClientTls tls) throws IOException {
+        SSLSessionContext sessions = tls.load().context().getClientSessionContext();
+        for (byte[] id : Collections.list(sessions.getIds())) {
+            SSLSession session = sessions.getSession(id);
+            if (session != null) {
+                session.invalidate();
+            }
+        }
     }
 }

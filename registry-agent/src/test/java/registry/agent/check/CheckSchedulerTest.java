@@ -50,7 +50,11 @@ class CheckSchedulerTest {
     void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
                 scheduler.start(
-                        Checks.script("a", MINUTE, "true"), () -> "critical", false, servers, results::add);
+                        Checks.script("a", MINUTE, "true"),
+                        () -> "critical",
+                        false,
+                        servers,
+                        results::add);
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -114,7 +118,11 @@ class CheckSchedulerTest {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
                 scheduler.start(
-                        countingCheck(exit, 3, 0, 2), () -> "critical", false, servers, results::add);
+                        countingCheck(exit, 3, 0, 2),
+                        () -> "critical",
+                        false,
+                        servers,
+                        results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static registry.testsupport.Waits.WAIT_SECONDS;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -191,6 +192,42 @@ class TcpCheckTest {
             }
             assertThatThrownBy(() -> handshake(ClientTls.DEFAULT, "my_app.apps.test", server))
                     .hasMessageContaining("PKIX path building failed");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"TLSv1.2", "TLSv1.3"})
+    void neverResumesATlsSession(String protocol, @TempDir Path dir) throws Exception {
+        var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
+        try (var server =
+                (SSLServerSocket)
+                        factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+            server.setEnabledProtocols(new String[] {protocol});
+            Thread.startVirtualThread(() -> {
+                while (!server.isClosed()) {
+                    try (Socket socket = server.accept()) {
+                        socket.getOutputStream().write(1);
+                        socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+                    } catch (IOException e) {
+                        // The client or the test has closed the socket.
+                    }
+                }
+            });
+
+            long first = sessionCreationMillis(server);
+            awaitWakeUp().until(() -> System.currentTimeMillis() > first);
+
+            assertThat(sessionCreationMillis(server)).isGreaterThan(first);
+        }
+    }
+
+    private static long sessionCreationMillis(ServerSocket server) throws IOException {
+        var options = new CheckTls.Options(ClientTls.INSECURE, "");
+        try (var plain = new Socket(server.getInetAddress(), server.getLocalPort());
+                var socket = (SSLSocket) CheckTls.wrap(plain, "db.test", options)) {
+            // The session ticket arrives before this byte.
+            assertThat(socket.getInputStream().read()).isEqualTo(1);
+            return socket.getSession().getCreationTime();
         }
     }
 
