@@ -226,7 +226,7 @@ public final class StateTokenResolver implements TokenResolver {
     private static Stream<String> names(State state, Claim claim, String digest) {
         Node sameId = CatalogTable.nodeById(state, claim.nodeId());
         return sameId != null
-                        && !sameId.node().equalsIgnoreCase(claim.node())
+                        && !sameId.node().equals(claim.node())
                         && digest.equals(AclTables.boundTo(state, sameId.node()))
                 ? Stream.of(claim.node(), sameId.node())
                 : Stream.of(claim.node());

@@ -418,6 +418,23 @@ class NodeTokenBinderTest {
     }
 
     @Test
+    void onlyTheAgentsTokenChangesCaseOfBoundNodesName() {
+        String renamed =
+                "{\"Node\": \"WEB\", \"ID\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(WEB);
+        test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
+        test.members.forget("web");
+        announce("WEB", WEB, "second");
+        assertThatThrownBy(() -> TokenContext.as("second", () -> test.registerAsAgent(renamed)))
+                .hasMessageContaining("Permission denied");
+
+        announce("WEB", WEB, "first");
+        TokenContext.as("first", () -> test.registerAsAgent(renamed));
+
+        assertThat(CatalogTable.node(test.state(), "web").node()).isEqualTo("WEB");
+        assertThat(writes("first", "WEB")).isTrue();
+    }
+
+    @Test
     void rejectsTokenImmediatelyAfterAgentLeaves() {
         assertThat(writes("first", "web")).isTrue();
 
