@@ -171,7 +171,7 @@ public final class SerfHealthReconciler {
             if (member.state() != MembershipView.State.FAILED || !isProtected(member.name())) {
                 known.add(Keys.fold(member.name()));
             }
-            runLoggingRejection(member.name(), () -> reconcile(member));
+            runLoggingRejection(member.name(), () -> reconcile(member, all));
         }
         registerAll();
         failed.removeAll(known);
@@ -218,12 +218,12 @@ public final class SerfHealthReconciler {
         }
     }
 
-    private void reconcile(MembershipView.Peer member) {
+    private void reconcile(MembershipView.Peer member, List<MembershipView.Peer> all) {
         switch (member.state()) {
             case ALIVE -> reconcileAlive(member);
             case FAILED -> {
                 Node node = nodeUnlessCritical(member.name());
-                if (node != null && isConfirmedGone(node)) {
+                if (node != null && !isBeingRenamed(node, all) && isConfirmedGone(node)) {
                     markCritical(node);
                 }
             }
@@ -238,6 +238,20 @@ public final class SerfHealthReconciler {
             }
             case STARTING, LEAVING -> {}
         }
+    }
+
+    /**
+     * Returns whether this run moves a node to the new name of its agent. Marking the old name as
+     * critical would race with that registration, and could rename the node back.
+     */
+    private boolean isBeingRenamed(Node node, List<MembershipView.Peer> all) {
+        State state = store.current();
+        return !node.id().isEmpty()
+                && !isProtected(node.node())
+                && all.stream()
+                        .filter(member -> member.state() == MembershipView.State.ALIVE)
+                        .filter(member -> node.id().equals(Keys.fold(member.id())))
+                        .anyMatch(member -> CatalogTable.node(state, member.name()) == null);
     }
 
     private boolean isProtected(String node) {

@@ -357,6 +357,30 @@ class SerfHealthReconcilerTest {
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
 
+    /** Gossip marks the old name as failed in the same step in which it learns the new one. */
+    @Test
+    void renamesRestartedNodeWithoutMarkingItCritical() {
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
+        test.write(
+                "PUT /v1/session/create",
+                "",
+                Map.of("Node", "n2", "NodeChecks", List.of("serfHealth")));
+
+        synchronized (test.members) {
+            // At the start of a term, the leader would wait for a probe.
+            advanceClock(Duration.ofMinutes(1));
+            test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED, NODE_ID);
+            test.members.put("n3", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
+        }
+
+        awaitWakeUp().until(() -> !health("n2").contains("\"passing\""));
+        test.members.put("n5", "10.0.0.5", 0, MembershipView.State.ALIVE);
+        awaitWakeUp().until(() -> health("n5").contains("\"passing\""));
+        assertThat(health("n3")).contains("\"passing\"");
+        assertThat(test.list("GET /v1/session/list", "", "Node")).containsExactly("n3");
+    }
+
     private void announce(String address, MembershipView.State state, String tokenDigest) {
         test.members.put(
                 "n2", address, 0, state, NODE_ID, Map.of(MembershipView.NODE_TOKEN, tokenDigest));
