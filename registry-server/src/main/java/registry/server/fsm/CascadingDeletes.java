@@ -1,6 +1,8 @@
 package registry.server.fsm;
 
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.server.acl.AclTables;
@@ -9,6 +11,7 @@ import registry.server.kv.KvWriteExecutor;
 import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionRow;
 import registry.server.session.SessionTable;
+import registry.server.state.Keys;
 import registry.server.state.Tx;
 
 /**
@@ -32,16 +35,33 @@ final class CascadingDeletes {
         if (tx.table(SessionTable.SESSIONS).rows().isEmpty() && tx.deletions().isEmpty()) {
             return;
         }
+        SortedMap<String, String> newNames = new TreeMap<>();
         for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
             if (deletion.row() instanceof Node old && !old.id().isEmpty()) {
                 Node renamed = CatalogTable.nodeById(tx, old.id());
                 if (renamed != null
                         && !renamed.node().equalsIgnoreCase(old.node())
                         && CatalogTable.hasSerfHealth(tx, renamed.node())) {
-                    SessionTable.moveToNode(tx, old.node(), renamed.node());
+                    newNames.put(Keys.fold(old.node()), renamed.node());
                 }
             }
         }
+        for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
+            if (deletion.table() == CatalogTable.CHECKS) {
+                HealthCheck check = (HealthCheck) deletion.row();
+                if (!newNames.containsKey(Keys.fold(check.node()))) {
+                    SessionTable.invalidateForCheck(tx, check);
+                }
+            } else if (deletion.table() == CatalogTable.NODES) {
+                String node = ((Node) deletion.row()).node();
+                if (!newNames.containsKey(Keys.fold(node))) {
+                    SessionTable.invalidateForNode(tx, node);
+                }
+                AclTables.unbindNode(tx, node);
+            }
+        }
+        // Move sessions only now, because a removed node may have had the new name.
+        newNames.forEach((oldName, newName) -> SessionTable.moveToNode(tx, oldName, newName));
         for (Tx.Change<?> overwritten : List.copyOf(tx.overwritten())) {
             if (overwritten.row() instanceof Node old) {
                 String name = CatalogTable.storedNodeName(tx, old.node());
@@ -56,15 +76,6 @@ final class CascadingDeletes {
                 if (check.status().equals(HealthCheck.CRITICAL) && !isOutdated(tx, check)) {
                     SessionTable.invalidateForCheck(tx, check);
                 }
-            }
-        }
-        for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
-            if (deletion.table() == CatalogTable.CHECKS) {
-                SessionTable.invalidateForCheck(tx, (HealthCheck) deletion.row());
-            } else if (deletion.table() == CatalogTable.NODES) {
-                String node = ((Node) deletion.row()).node();
-                SessionTable.invalidateForNode(tx, node);
-                AclTables.unbindNode(tx, node);
             }
         }
         // Read the deletions again, because the loops above may have invalidated sessions.

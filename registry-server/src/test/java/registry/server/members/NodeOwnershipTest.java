@@ -111,8 +111,12 @@ class NodeOwnershipTest {
             }
             case 2 -> {
                 name = "host" + step;
+                boolean isTaken = random.nextBoolean();
+                if (isTaken) {
+                    addFailedNode(new UUID(0, step).toString());
+                }
                 register(null, List.of());
-                yield "rename";
+                yield isTaken ? "rename to a failed node's name" : "rename";
             }
             case 3 -> {
                 fail();
@@ -151,6 +155,16 @@ class NodeOwnershipTest {
         owned.clear();
         confirmed.clear();
         hasSession = false;
+    }
+
+    /** Adds another host's failed node under the current name, with a service and a session. */
+    private void addFailedNode(String otherId) {
+        var node = new Node(otherId, name, "10.0.0.2", "dc1", null, null, null, 0, 0);
+        NodeService service = NodeService.of("other", "other", List.of(), null, 80);
+        List<HealthCheck> checks = List.of(SerfHealth.critical(name));
+        apply(new CatalogOp.Register(CatalogRegistration.on(node, service, checks, false)));
+        var session = new Session("other", "", name, 0, Session.RELEASE, "", List.of(), null, 1, 1);
+        apply(new PutSession(session));
     }
 
     private void fail() {
