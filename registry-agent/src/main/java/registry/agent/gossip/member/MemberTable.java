@@ -58,7 +58,10 @@ public final class MemberTable {
     @GuardedBy("this")
     private final SortedMap<String, MemberEntry> members = new TreeMap<>();
 
-    /** An index from process IDs and node IDs to the keys of {@link #members}. */
+    /**
+     * An index from process IDs, and from the node IDs of live members, to the keys of {@link
+     * #members}. A renamed node shares its node ID with the record of its previous name.
+     */
     @GuardedBy("this")
     private final Map<Object, String> keys = new HashMap<>();
 
@@ -106,7 +109,9 @@ public final class MemberTable {
         members.put(key, new MemberEntry(record, bytes));
         cachedPeers = null;
         keys.put(record.process(), key);
-        keys.put(record.id(), key);
+        if (record.isLive()) {
+            keys.put(record.id(), key);
+        }
         totalBytes += bytes;
         if (record.state() == State.FAILED || record.state() == State.LEFT) {
             departed.add(record);

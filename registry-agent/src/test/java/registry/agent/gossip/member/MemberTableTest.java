@@ -22,9 +22,14 @@ class MemberTableTest {
     }
 
     private static MemberRecord record(long incarnation, long version, State state, long since) {
+        return record("N2", incarnation, version, state, since);
+    }
+
+    private static MemberRecord record(
+            String name, long incarnation, long version, State state, long since) {
         return new MemberRecord(
                 "id",
-                "N2",
+                name,
                 "127.0.0.1",
                 1,
                 false,
@@ -65,6 +70,20 @@ class MemberTableTest {
         table.putLocal(TestRecords.member("d", "10.0.0.4", 8301).withState(State.STARTING, 10));
         table.merge(TestRecords.member("e", "10.0.0.5", 8301), 10);
         assertThat(table.digest()).isEqualTo(2195646064619189872L);
+    }
+
+    @Test
+    void findsRenamedMemberByNodeIdDespiteRecordOfItsPreviousName() {
+        MemberRecord first = record("first", 1, 1, State.ALIVE, 1);
+        MemberRecord second = record("second", 2, 1, State.ALIVE, 2);
+        MemberRecord third = record("third", 3, 1, State.ALIVE, 3);
+        table.merge(first, 10);
+        table.merge(second, 10);
+        table.merge(first.withState(State.FAILED, 10), 10);
+        assertThat(table.findConflicts(third)).containsExactly(second);
+
+        assertThat(table.reap(100)).isTrue();
+        assertThat(table.findConflicts(third)).containsExactly(second);
     }
 
     @Test
