@@ -287,7 +287,6 @@ class PermissionsTest {
                 json("'Node':'node1','ID':'%s','Address':'127.0.0.1','NodeMeta':{'rack':'a'}", ID);
         String web = ",'Service':{'Service':'web'}";
         bodies.put(node, needs(NODE));
-        bodies.put(node + web, needs(WEB));
         for (String changed :
                 List.of(
                         node.replace("node1", "NODE1"),
@@ -319,6 +318,9 @@ class PermissionsTest {
         for (String route : List.of(register, AgentNodeEndpoint.REGISTER.name())) {
             bodies.forEach((body, needs) -> all.add(writes(route, "", json("{%s}", body), needs)));
         }
+        all.add(writes(register, "", json("{%s}", node + web), WEB));
+        // The node is external, so an agent's registration takes it over.
+        all.add(writes(AgentNodeEndpoint.REGISTER.name(), "", json("{%s}", node + web), NODE, WEB));
         String singleAndList = ",'Check':{'Name':'a'},'Checks':[{'Name':'b','ServiceID':'web'}]";
         all.add(writes(register, "", json("{%s}", unchanged + singleAndList), NODE, WEB));
 

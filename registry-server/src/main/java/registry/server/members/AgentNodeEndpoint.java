@@ -79,6 +79,9 @@ public record AgentNodeEndpoint(ServerContext server) {
         var command =
                 new CatalogOp.Register(
                         CatalogFeature.validator(server).complete(registration), true);
+        if (command.createsAgentNode(state)) {
+            CatalogPermissions.putNode(state, caller, registration.id(), registration.node());
+        }
         if (predecessor != null && !CatalogMembers.hasOtherId(predecessor, registration.id())) {
             // The command recognizes a predecessor only by its node ID.
             server.internalProposer().propose(removal(predecessor));

@@ -151,6 +151,22 @@ class NodeTokenBinderTest {
     }
 
     @Test
+    void agentWithServiceWriteCannotTakeOverExternalNode() {
+        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
+        var grants = Map.of("ServiceIdentities", List.of(Map.of("ServiceName", "api")));
+        String secret =
+                TokenContext.as("root", () -> test.write("PUT /v1/acl/token", "", grants))
+                        .path("SecretID")
+                        .asText();
+        String unchanged = EXTERNAL_NODE.replace("}", ", \"Service\": {\"Service\": \"api\"}}");
+        assertThat(TokenContext.as(secret, () -> test.register(unchanged))).isTrue();
+
+        assertThatThrownBy(() -> TokenContext.as(secret, () -> test.registerAsAgent(unchanged)))
+                .hasMessageContaining("Permission denied");
+        assertThat(CatalogTable.hasSerfHealth(test.state(), "db")).isFalse();
+    }
+
+    @Test
     void agentWithNodeWriteTakesOverExternalNode() {
         TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
         announce("db", ANOTHER, "second");
