@@ -159,7 +159,9 @@ public final class ReplicatedAclTable {
          * Returns whether an object is out of date in this datacenter and can be replicated. An
          * object that conflicts with a local object is skipped: this method records the conflict
          * and returns false. A token or role that links to a skipped object is skipped too.
-         * Replicating it without that link could drop deny rules and grant too much access.
+         * Replicating it without that link could drop deny rules and grant too much access. For
+         * the same reason, an earlier replica of a skipped token is deleted. Earlier replicas of
+         * policies and roles stay, because local tokens may depend on their deny rules.
          *
          * @param name the object's value in the table's first secondary index. This is the name of
          *     a policy or role, or the digest of a token's secret.
@@ -171,7 +173,10 @@ public final class ReplicatedAclTable {
             String key = key(table, id);
             remoteKeys.add(key);
             String stored = hash(local.get(table, id));
+            boolean hasSkippedLink =
+                    links.stream().anyMatch(link -> skippedIds.contains(link.id()));
             if (stored != null
+                    && !hasSkippedLink
                     && new Copied(key, hash, stored, remote.cluster())
                             .equals(local.get(REPLICAS, key))) {
                 return false;
@@ -188,12 +193,13 @@ public final class ReplicatedAclTable {
                     isLocal(local, table, id)
                             && !hash.equals(stored)
                             && !isUnmodifiedAnonymousToken(id);
-            boolean hasSkippedLink =
-                    links.stream().anyMatch(link -> skippedIds.contains(link.id()));
             if (!nameConflicts && !idConflicts && !hasSkippedLink) {
                 return true;
             }
             skippedIds.add(id);
+            if (row instanceof StoredToken && !id.equals(Authorizer.ANONYMOUS)) {
+                remoteKeys.remove(key);
+            }
             conflicts.add(
                     title
                             + (hasSkippedLink
