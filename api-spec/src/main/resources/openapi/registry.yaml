@@ -2505,7 +2505,7 @@ paths:
         `SecondsAgo` is the number of seconds since `LastSuccess`. If the current leader has not replicated yet,
         `SecondsAgo` is the number of seconds since that leader was elected.
         `Conflicts` lists the objects that are not replicated because they conflict with local tokens,
-        policies or roles.
+        policies or roles. Without `acl:read`, a single entry that names no object replaces them.
       responses:
         '200':
           description: Success.

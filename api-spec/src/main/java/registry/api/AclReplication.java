@@ -37,4 +37,21 @@ public record AclReplication(
     /** The status in a datacenter that does not replicate ACLs. */
     public static final AclReplication NONE =
             new AclReplication(false, false, "", "", 0, 0, 0, NEVER, 0, NEVER, "", List.of());
+
+    /** Returns a copy with the given conflicts. */
+    public AclReplication withConflicts(List<String> newConflicts) {
+        return new AclReplication(
+                enabled,
+                running,
+                sourceDatacenter,
+                replicationType,
+                replicatedIndex,
+                replicatedRoleIndex,
+                replicatedTokenIndex,
+                lastSuccess,
+                secondsAgo,
+                lastError,
+                lastErrorMessage,
+                newConflicts);
+    }
 }

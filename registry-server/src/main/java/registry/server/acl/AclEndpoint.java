@@ -313,7 +313,16 @@ public record AclEndpoint(
         AclReplicator activeReplicator = replicator.get();
         return ApiResponse.json(
                 request,
-                activeReplicator == null ? AclReplication.NONE : activeReplicator.status());
+                activeReplicator == null
+                        ? AclReplication.NONE
+                        : redacted(activeReplicator.status(), caller));
+    }
+
+    /** The status is public, but its conflicts name policies, roles and tokens. */
+    private static AclReplication redacted(AclReplication status, Authorizer caller) {
+        return status.conflicts().isEmpty() || caller.allows(READ)
+                ? status
+                : status.withConflicts(List.of("some objects; listing them requires acl:read"));
     }
 
     /**

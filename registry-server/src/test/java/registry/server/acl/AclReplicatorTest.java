@@ -157,8 +157,8 @@ final class AclReplicatorTest {
         }
     }
 
-    private AclReplication status() {
-        JsonNode status = secondary.write("GET /v1/acl/replication", "", "");
+    private AclReplication status(String secret) {
+        JsonNode status = write(secondary, secret, "GET /v1/acl/replication", "", "");
         return Json.read(Json.write(status), AclReplication.class);
     }
 
@@ -204,7 +204,7 @@ final class AclReplicatorTest {
     void reportsDeniedReplicationToken() {
         secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, () -> "made up"));
         await().until(() ->
-                status().lastErrorMessage()
+                status("").lastErrorMessage()
                         .equals(
                                 "the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
     }
@@ -285,8 +285,10 @@ final class AclReplicatorTest {
         String secret = token.path("SecretID").asText();
         startReplication();
 
-        await().until(() -> status().conflicts().size() == 2);
-        assertThat(status().conflicts())
+        await().until(() -> status("own").conflicts().size() == 2);
+        assertThat(status("").conflicts())
+                .containsExactly("some objects; listing them requires acl:read");
+        assertThat(status("own").conflicts())
                 .containsExactly(
                         "policy \"app\": its name, ID or secret conflicts with a local object",
                         "token %s \"app\": one of its policies or roles was not replicated"
@@ -297,7 +299,7 @@ final class AclReplicatorTest {
         write(secondary, "own", "DELETE /v1/acl/policy/", localPolicyId, "");
         createPolicy(primary, ROOT, "news", "");
         await().until(() -> mayRead(secret));
-        await().until(() -> status().conflicts().isEmpty());
+        await().until(() -> status("").conflicts().isEmpty());
         assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();
     }
 
