@@ -54,9 +54,9 @@ public record DatacenterFailoverClient(ServerClient serverClient)
         if (query.minIndex() > 0
                 && (query.minIndex() & DATACENTER_MASK) == selection.target().code()) {
             var reads = new ArrayList<Callable<ApiResponse>>(selection.elsewhere());
-            ServerRequest next =
-                    query.streamed(false)
-                            .waiting(query.minIndex() >> DATACENTER_BITS, query.maxWait());
+            // Wait with the probe. It has the same index as a catalog query, which a failing
+            // check would not wake.
+            ServerRequest next = probe.waiting(query.minIndex() >> DATACENTER_BITS, query.maxWait());
             ServerClient selectedServers = selection.target().servers();
             reads.add(() -> selectedServers.call(next));
             awaitAny(reads);

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 import registry.server.kv.KvEndpoint;
 
@@ -84,6 +85,19 @@ class DatacenterFailoverClientTest {
         local.set(NONE);
         assertThat(text(blocked.get())).isEqualTo("[far]");
         assertThat(local.pendingCount()).isZero();
+    }
+
+    @Test
+    void wakesBlockingCatalogQueryWhenLastInstanceFails() throws Exception {
+        local.instances = "[own]";
+        far.instances = "[far]";
+        ServerRequest catalog = ServerRequest.of(CatalogEndpoint.SERVICE, "web");
+        ServerRequest next = catalog.waiting(read(catalog).index(), Duration.ofMinutes(1));
+        Future<ApiResponse> blocked = HeldReads.startRead(any, next);
+        await().until(() -> local.pendingCount() == 1);
+        local.setHealth(NONE);
+        await().until(blocked::isDone);
+        assertThat(text(blocked.get())).isEqualTo("[far]");
     }
 
     @Test

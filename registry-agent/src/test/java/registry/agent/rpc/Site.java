@@ -11,6 +11,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
+import registry.server.catalog.CatalogEndpoint;
 
 /**
  * A fake datacenter that has a single service. Tests set the service's instances as a JSON string.
@@ -23,11 +24,19 @@ final class Site implements ServerClient {
     boolean unreachable;
 
     int pendingCount;
+    private boolean onlyHealthChanged;
 
     synchronized void set(String newInstances) {
         instances = newInstances;
+        onlyHealthChanged = false;
         index++;
         notifyAll();
+    }
+
+    /** Like {@link #set}, but for a check result, which does not wake catalog queries. */
+    synchronized void setHealth(String newInstances) {
+        set(newInstances);
+        onlyHealthChanged = true;
     }
 
     synchronized void setUnreachable(boolean value) {
@@ -44,7 +53,9 @@ final class Site implements ServerClient {
         pendingCount++;
         try {
             while (!unreachable && request.minIndex() >= index) {
-                wait();
+                do {
+                    wait();
+                } while (onlyHealthChanged && request.route() == CatalogEndpoint.SERVICE);
             }
             if (unreachable) {
                 throw new ApiException(ApiException.Kind.UNREACHABLE, "away");
