@@ -1,5 +1,6 @@
 package registry.agent.rpc;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,6 +10,8 @@ import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
+import registry.api.HealthCheck;
+import registry.common.limit.DecodingMemory;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -56,17 +59,19 @@ public record DatacenterFailoverClient(ServerClient serverClient)
             var reads = new ArrayList<Callable<ApiResponse>>(selection.elsewhere());
             // Wait with the probe. It has the same index as a catalog query, which a failing
             // check would not wake.
-            ServerRequest next = probe.waiting(query.minIndex() >> DATACENTER_BITS, query.maxWait());
+            ServerRequest next =
+                    probe.waiting(query.minIndex() >> DATACENTER_BITS, query.maxWait());
             ServerClient selectedServers = selection.target().servers();
             reads.add(() -> selectedServers.call(next));
             awaitAny(reads);
             selection = select(probe, query.maxWait());
         }
         Target target = selection.target();
-        ApiResponse response = target.servers().call(query.waiting(0, Duration.ZERO));
-        // An empty response would tell the caller that no datacenter has an instance. A datacenter
-        // that could not be queried might have one, so report its error instead.
-        if (selection.lost() != null && isEmpty(response)) {
+        ServerRequest read = query.streamed(query.streamed() && selection.lost() == null);
+        ApiResponse response = target.servers().call(read.waiting(0, Duration.ZERO));
+        // A response without a usable instance would tell the caller that no datacenter has one. A
+        // datacenter that could not be queried might have one, so report its error instead.
+        if (selection.lost() != null && !hasUsableInstance(response)) {
             throw selection.lost();
         }
         return response.withIndex(Math.max(1, response.index()) << DATACENTER_BITS | target.code());
@@ -99,6 +104,17 @@ public record DatacenterFailoverClient(ServerClient serverClient)
 
     private static boolean isEmpty(ApiResponse response) {
         return response.content() == null && response.body().length <= "[]\n".length();
+    }
+
+    /** Returns whether a buffered response lists an instance without a critical check. */
+    private static boolean hasUsableInstance(ApiResponse response) {
+        for (JsonNode instance : DecodingMemory.tree(response.body())) {
+            List<String> statuses = instance.path("Checks").findValuesAsText("Status");
+            if (!statuses.contains(HealthCheck.CRITICAL)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private static ServerRequest probe(ServerRequest query) {

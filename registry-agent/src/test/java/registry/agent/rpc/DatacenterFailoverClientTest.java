@@ -109,6 +109,20 @@ class DatacenterFailoverClientTest {
         assertThat(text(read(PASSING))).isEqualTo("[far]");
     }
 
+    /** DNS reads all instances, and omits the critical ones itself. */
+    @Test
+    void failsInsteadOfReturningCriticalInstancesWhenDatacenterIsUnreachable()
+            throws InterruptedException {
+        ServerRequest all = ServerRequest.of(HealthEndpoint.SERVICE, "web");
+        String instance = "[{\"Checks\":[{\"Status\":\"passing\"},{\"Status\":\"%s\"}]}]";
+        local.unfiltered = instance.formatted("critical");
+        assertThat(text(read(all))).isEqualTo(local.unfiltered);
+        near.unreachable = true;
+        assertThatThrownBy(() -> read(all)).hasMessage("away");
+        local.unfiltered = instance.formatted("warning");
+        assertThat(text(read(all))).isEqualTo(local.unfiltered);
+    }
+
     @Test
     void rejectsWritesToAnyDatacenter() {
         var write = ServerRequest.of(KvEndpoint.PUT, "a").withBody(new byte[1]);

@@ -19,6 +19,10 @@ import registry.server.catalog.CatalogEndpoint;
 final class Site implements ServerClient {
     final Map<String, Site> others = new LinkedHashMap<>();
     String instances = "[]";
+
+    /** If not empty, the response to queries without {@code passing}. */
+    String unfiltered = "";
+
     String grant = "{}";
     long index = 7;
     boolean unreachable;
@@ -63,7 +67,9 @@ final class Site implements ServerClient {
         } finally {
             pendingCount--;
         }
-        String body = request.route() == AclEndpoint.GRANT ? grant : instances;
+        boolean passingOnly = unfiltered.isEmpty() || request.params().containsKey("passing");
+        String listed = passingOnly ? instances : unfiltered;
+        String body = request.route() == AclEndpoint.GRANT ? grant : listed;
         return ApiResponse.json(body.getBytes(UTF_8))
                 .with(new ApiResponse.QueryMeta(true, index, true, 0));
     }

@@ -131,9 +131,10 @@ class WanDirectoryTest {
                 writes.add(WriteContext.id());
                 return ApiResponse.json("true".getBytes(UTF_8));
             }
+            String body = request.route() == HealthEndpoint.SERVICE ? "[]" : datacenter;
             return request.minIndex() > 0
                     ? held.awaitResponse()
-                    : ApiResponse.json(datacenter.getBytes(UTF_8)).withIndex(5);
+                    : ApiResponse.json(body.getBytes(UTF_8)).withIndex(5);
         }
 
         String address() {

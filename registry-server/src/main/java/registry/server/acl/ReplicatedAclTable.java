@@ -159,8 +159,8 @@ public final class ReplicatedAclTable {
          * Returns whether an object is out of date in this datacenter and can be replicated. An
          * object that conflicts with a local object is skipped: this method records the conflict
          * and returns false. A token or role that links to a skipped object is skipped too.
-         * Replicating it without that link could drop deny rules and grant too much access. For
-         * the same reason, an earlier replica of a skipped token is deleted. Earlier replicas of
+         * Replicating it without that link could drop deny rules and grant too much access. For the
+         * same reason, an earlier replica of a skipped token is deleted. Earlier replicas of
          * policies and roles stay, because local tokens may depend on their deny rules.
          *
          * @param name the object's value in the table's first secondary index. This is the name of

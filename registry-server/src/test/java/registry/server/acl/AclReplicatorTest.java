@@ -204,7 +204,8 @@ final class AclReplicatorTest {
     void reportsDeniedReplicationToken() {
         secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, () -> "made up"));
         await().until(() ->
-                status("").lastErrorMessage()
+                status("")
+                        .lastErrorMessage()
                         .equals(
                                 "the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
     }
