@@ -80,6 +80,18 @@ class DefinitionLoaderTest {
         assertThat(statuses()).containsExactly("beat=critical");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"reload", "restart"})
+    void editedCheckDoesNotTakeTheResultOfAnEqualCheckThatStays(String how) throws Exception {
+        local.state.reload(files(service("web", "web", noted("", "a"), noted("", "b"))));
+        report("service:web:1", "warning");
+        report("service:web:2", "passing");
+
+        apply(how, files(service("web", "web", noted("", "a"), noted("", "a"))));
+
+        assertThat(statuses()).containsExactly("service:web:1=warning", "service:web:2=passing");
+    }
+
     @Test
     void collidingChecksKeepTheirIdsAndResultsInARestart() throws Exception {
         ServiceDefinition web = service("web", "web", ttl("port"));
