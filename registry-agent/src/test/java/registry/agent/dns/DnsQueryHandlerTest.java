@@ -508,7 +508,7 @@ class DnsQueryHandlerTest {
         assertThat(udp("loop.node.consul.", Type.A).getSection(Section.ANSWER)).hasSize(4);
     }
 
-    /** Resolvers reject a response in which a name has a CNAME and any other record. */
+    /** RFC 2181, section 10.1, forbids any other record for a name that has a CNAME. */
     @ParameterizedTest
     @CsvSource({"1, 0", "3, 0", "1, 1", "3, 2"})
     void answersWithIpAddressesOrOneCname(int hostNames, int addresses) throws IOException {
