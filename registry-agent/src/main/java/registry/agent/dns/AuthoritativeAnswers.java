@@ -160,7 +160,7 @@ record AuthoritativeAnswers(
     }
 
     private ResponseBuilder answerService(Lookup lookup, String service, String tag) {
-        List<DnsInstance> all = catalog.instances(service, datacenterSuffix());
+        List<DnsInstance> all = catalog.instances(service, tag, datacenterSuffix());
         DnsInstance[] chosen = filterInstances(all, tag);
         return chosen.length == 0 && isParent(service, tag, all)
                 ? noData()
@@ -300,7 +300,7 @@ record AuthoritativeAnswers(
     }
 
     private List<ResponseBuilder.Group> nameServers() {
-        List<DnsInstance> servers = catalog.instances(SERVER_SERVICE, datacenterSuffix());
+        List<DnsInstance> servers = catalog.instances(SERVER_SERVICE, "", datacenterSuffix());
         return Arrays.stream(filterInstances(servers, ""))
                 .filter(server -> server.target().ip() != null)
                 .limit(MAX_NAME_SERVERS)

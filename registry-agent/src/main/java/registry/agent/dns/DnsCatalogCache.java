@@ -79,6 +79,7 @@ final class DnsCatalogCache {
     private final AgentConfig.Dns config;
     private final boolean mayBlock;
     private final boolean isRemote;
+    private final boolean isFailover;
     private final AgentCache remoteResponses;
     private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
 
@@ -107,17 +108,19 @@ final class DnsCatalogCache {
      *     from memory throws {@link WouldBlockException}.
      */
     DnsCatalogCache(ServerClient serverClient, AgentConfig.Dns config, boolean mayBlock) {
-        this(serverClient, config, mayBlock, null);
+        this(serverClient, config, mayBlock, null, false);
     }
 
     private DnsCatalogCache(
             ServerClient serverClient,
             AgentConfig.Dns config,
             boolean mayBlock,
-            @Nullable DnsCatalogCache local) {
+            @Nullable DnsCatalogCache local,
+            boolean isFailover) {
         this.serverClient = serverClient;
         this.config = config;
         this.mayBlock = mayBlock;
+        this.isFailover = isFailover;
         isRemote = local != null;
         remoteResponses = local == null ? new AgentCache() : new AgentCache(local.remoteResponses);
         parsed = local == null ? new BoundedCache<>(MemoryBudget.AUXILIARY.bytes()) : local.parsed;
@@ -158,9 +161,10 @@ final class DnsCatalogCache {
     }
 
     DnsCatalogCache forDatacenter(String datacenter) {
+        boolean isAny = datacenter.equals(DatacenterFailoverClient.ANY_DATACENTER);
         return datacenters.computeIfAbsent(
                 datacenter,
-                name -> new DnsCatalogCache(serverClient.in(name), config, mayBlock, this));
+                name -> new DnsCatalogCache(serverClient.in(name), config, mayBlock, this, isAny));
     }
 
     /**
@@ -186,11 +190,21 @@ final class DnsCatalogCache {
     /**
      * Returns the instances of a service that have no critical check and whose address can be used
      * in a DNS record.
+     *
+     * @param tag the tag that selects the datacenter for the failover name {@code any}, or an empty
+     *     string. The result can include instances without the tag.
      */
-    List<DnsInstance> instances(String service, String zone) {
-        ApiResponse reply = read(HealthEndpoint.SERVICE, service);
+    List<DnsInstance> instances(String service, String tag, String zone) {
+        List<DnsInstance> tagged =
+                isFailover && !tag.isEmpty() ? readInstances(service, tag, zone) : List.of();
+        return tagged.isEmpty() ? readInstances(service, "", zone) : tagged;
+    }
+
+    private List<DnsInstance> readInstances(String service, String tag, String zone) {
+        Map<String, List<String>> params = tag.isEmpty() ? Map.of() : Map.of("tag", List.of(tag));
+        ApiResponse reply = read(HealthEndpoint.SERVICE, service, params);
         return getOrParse(
-                new Key(HealthEndpoint.SERVICE, service, zone),
+                new Key(HealthEndpoint.SERVICE, tag + "." + service, zone),
                 reply,
                 () -> {
                     var entries =

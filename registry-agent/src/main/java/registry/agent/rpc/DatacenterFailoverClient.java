@@ -29,7 +29,9 @@ import registry.server.health.HealthEndpoint;
  */
 public record DatacenterFailoverClient(ServerClient serverClient)
         implements ServerClient.Forwarding {
-    private static final String ANY_DATACENTER = "any";
+    /** The datacenter name that requests failover. */
+    public static final String ANY_DATACENTER = "any";
+
     private static final int DATACENTER_BITS = 6;
     private static final int DATACENTER_MASK = (1 << DATACENTER_BITS) - 1;
 

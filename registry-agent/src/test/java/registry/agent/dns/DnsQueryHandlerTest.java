@@ -38,7 +38,11 @@ import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.metrics.Metrics;
+import registry.agent.rpc.DatacenterFailoverClient;
 import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /**
  * Tests the wire-format responses of the DNS query handler against a stub catalog. Most expected
@@ -665,6 +669,49 @@ class DnsQueryHandlerTest {
         for (String name : missing) {
             assertThat(udp(handler, query(name, Type.A)).getRcode()).isEqualTo(Rcode.SERVFAIL);
         }
+    }
+
+    /** Returns a handler whose servers are federated with the datacenter {@code far}. */
+    private DnsQueryHandler federatedHandler(StubCatalog far) {
+        var servers =
+                new ServerClient() {
+                    @Override
+                    public ApiResponse call(ServerRequest request) {
+                        return (request.datacenter().equals("far") ? far : catalog).call(request);
+                    }
+
+                    @Override
+                    public List<String> datacenters() {
+                        return List.of("far");
+                    }
+                };
+        return new DnsQueryHandler(
+                config(""), new DatacenterFailoverClient(servers), metrics, true);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "db, NOERROR, A 10.1.0.1",
+        "replica.db, NOERROR, A 10.1.0.1",
+        "primary.db, NOERROR, A 10.2.0.1",
+        "_db._primary, NOERROR, A 10.2.0.1",
+        "b.db, NOERROR, ''",
+        "unknown.db, NXDOMAIN, ''"
+    })
+    void failsOverToNearestDatacenterWithTag(String name, String rcode, String expected)
+            throws IOException {
+        catalog.node("a", "10.1.0.1", Map.of())
+                .service("a", "db", "", 1, "passing", "replica", "a.b");
+        var far =
+                new StubCatalog()
+                        .node("b", "10.2.0.1", Map.of())
+                        .service("b", "db", "", 1, "passing", "primary")
+                        .service("b", "db", "10.2.0.2", 2, "passing", "replica");
+
+        Message answer = udp(federatedHandler(far), query(name + ".service.any.consul.", Type.A));
+
+        assertThat(Rcode.string(answer.getRcode())).isEqualTo(rcode);
+        assertThat(String.join(", ", records(answer))).isEqualTo(expected);
     }
 
     @Test

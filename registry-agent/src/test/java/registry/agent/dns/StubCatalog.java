@@ -144,9 +144,15 @@ final class StubCatalog implements ServerClient {
         return ApiResponse.json(Json.write(body(request))).withIndex(index);
     }
 
+    private List<ServiceEntry> instances(ServerRequest request) {
+        return services.getOrDefault(request.name(), List.of()).stream()
+                .filter(entry -> entry.service().tags().containsAll(request.all("tag")))
+                .toList();
+    }
+
     private Object body(ServerRequest request) {
         return switch (request.route().name()) {
-            case "GET /v1/health/service/" -> services.getOrDefault(request.name(), List.of());
+            case "GET /v1/health/service/" -> instances(request);
             case "GET /v1/query" ->
                     queries.keySet().stream().map(name -> Map.of("Name", name)).toList();
             case "GET /v1/query/*/execute" -> queries.get(request.name());
