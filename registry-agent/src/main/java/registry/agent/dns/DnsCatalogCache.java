@@ -56,7 +56,8 @@ final class DnsCatalogCache {
 
     private record Cached(long index, long checksum, Object value) {}
 
-    private record QueryResponse(String service, List<ServiceEntry> nodes, PreparedQuery.Dns dns) {}
+    private record QueryResponse(
+            String service, List<ServiceEntry> nodes, PreparedQuery.Dns dns, String datacenter) {}
 
     /**
      * The result of a prepared query.
@@ -213,8 +214,17 @@ final class DnsCatalogCache {
                                             DecodingMemory.read(
                                                     reply.body(), ServiceEntry[].class)));
                     entries.removeIf(DnsCatalogCache::isCritical);
-                    return instances(entries, zone, ttl(service));
+                    // A node keeps the datacenter name that it was registered with, even after a
+                    // rename or a restore, so that name is used only if no other is known.
+                    boolean isUnknown = isFailover && !entries.isEmpty();
+                    String datacenter = isUnknown ? entries.getFirst().node().datacenter() : "";
+                    return instances(entries, withDatacenter(zone, datacenter), ttl(service));
                 });
+    }
+
+    /** Replaces the first label of {@code DATACENTER.DOMAIN}, unless the new name is empty. */
+    private static String withDatacenter(String zone, String datacenter) {
+        return datacenter.isEmpty() ? zone : datacenter + zone.substring(zone.indexOf('.'));
     }
 
     private static boolean isCritical(ServiceEntry entry) {
@@ -255,7 +265,8 @@ final class DnsCatalogCache {
                 response.dns().ttl().isEmpty()
                         ? ttl(response.service())
                         : GoDuration.parse(response.dns().ttl()).toSeconds();
-        return new QueryResult(instances(response.nodes(), zone, ttl), ttl);
+        String resultZone = withDatacenter(zone, response.datacenter());
+        return new QueryResult(instances(response.nodes(), resultZone, ttl), ttl);
     }
 
     @Nullable Node node(String name) {

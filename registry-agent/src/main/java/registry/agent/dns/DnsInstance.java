@@ -34,8 +34,7 @@ record DnsInstance(
      * Converts a service entry, or returns null if its address is neither an IP address nor a valid
      * DNS name.
      *
-     * @param zone the name suffix, in the form {@code DATACENTER.DOMAIN}. If the entry's node
-     *     specifies a datacenter, that name replaces {@code DATACENTER}.
+     * @param zone the name suffix, in the form {@code DATACENTER.DOMAIN}
      */
     static @Nullable DnsInstance of(ServiceEntry entry, String zone, long ttl, boolean metaTxt) {
         boolean passing =
@@ -58,17 +57,14 @@ record DnsInstance(
         if (recordTarget == null) {
             return null;
         }
-        String datacenter = entry.node().datacenter();
-        String nodeZone =
-                datacenter.isEmpty() ? zone : datacenter + zone.substring(zone.indexOf('.'));
         Name nodeName =
-                hasServiceAddress ? null : DnsNames.of(entry.node().node(), "node", nodeZone);
+                hasServiceAddress ? null : DnsNames.of(entry.node().node(), "node", zone);
         Name targetName =
                 nodeName != null
                         ? nodeName
                         : recordTarget.ip() == null
                                 ? recordTarget.host()
-                                : DnsNames.of(DnsNames.hex(recordTarget.ip()), "addr", nodeZone);
+                                : DnsNames.of(DnsNames.hex(recordTarget.ip()), "addr", zone);
         if (targetName == null) {
             return null;
         }

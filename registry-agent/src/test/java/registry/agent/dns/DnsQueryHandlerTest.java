@@ -714,6 +714,28 @@ class DnsQueryHandlerTest {
         assertThat(String.join(", ", records(answer))).isEqualTo(expected);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "web.service, a.node.dc1",
+        "q.query, a.node.dc1",
+        "failover.query, a.node.far",
+        "web.service.far, c.node.far",
+        "api.service.any, d.node.far"
+    })
+    void srvTargetNamesDatacenterThatHasInstance(String name, String target) throws IOException {
+        // Nodes a and c were registered before their datacenters were renamed.
+        catalog.datacenter("old").node("a", "10.1.0.1", Map.of());
+        catalog.service("a", "web", "", 80, "passing");
+        catalog.datacenter("dc1").query("q", "web", "");
+        catalog.datacenter("far").query("failover", "web", "");
+        var far = new StubCatalog().datacenter("old").node("c", "10.2.0.1", Map.of());
+        far.service("c", "web", "", 80, "passing");
+        far.datacenter("far").node("d", "10.2.0.2", Map.of()).service("d", "api", "", 80, "passing");
+
+        assertThat(records(udp(federatedHandler(far), query(name + ".consul.", Type.SRV))))
+                .containsExactly("SRV 1 5 80 " + target + ".consul.");
+    }
+
     @Test
     void returnsServfailWhileDatacenterDiscoveryIsIncomplete() throws IOException {
         assertThat(udp("web.service.dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.NXDOMAIN);

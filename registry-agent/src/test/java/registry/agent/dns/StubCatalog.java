@@ -28,6 +28,7 @@ final class StubCatalog implements ServerClient {
     private final Map<String, Map<String, Object>> queries = new LinkedHashMap<>();
     private final AtomicInteger reads = new AtomicInteger();
     private Map<String, List<String>> lastParams = Map.of();
+    private String datacenter = "dc1";
     private long index = 10;
     private boolean up = true;
     private boolean allFound = true;
@@ -47,11 +48,17 @@ final class StubCatalog implements ServerClient {
         listed = List.of();
     }
 
+    /** Sets the datacenter of new nodes and of the results of new prepared queries. */
+    StubCatalog datacenter(String name) {
+        datacenter = name;
+        return this;
+    }
+
     StubCatalog node(String name, String address, Map<String, String> meta) {
         index++;
         nodes.put(
                 name.toLowerCase(Locale.ROOT),
-                new Node("", name, address, "dc1", null, new TreeMap<>(meta), null, 1, 1));
+                new Node("", name, address, datacenter, null, new TreeMap<>(meta), null, 1, 1));
         return this;
     }
 
@@ -111,6 +118,8 @@ final class StubCatalog implements ServerClient {
                         service,
                         "Nodes",
                         services.getOrDefault(service, List.of()),
+                        "Datacenter",
+                        datacenter,
                         "DNS",
                         Map.of("TTL", ttl)));
         return this;
