@@ -22,7 +22,6 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.xbill.DNS.ExtendedFlags;
 import org.xbill.DNS.Flags;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
@@ -63,17 +62,22 @@ final class Recursors {
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    /** The key by which identical queries are coalesced. Names are compared case-insensitively. */
-    private record Question(Name name, int type, int dclass, boolean tcp, boolean dnssec) {
+    /**
+     * The key by which identical queries are coalesced. Names are compared case-insensitively. The
+     * header flags and the OPT record are part of the key, because the response depends on them.
+     * For example, the CD flag disables DNSSEC validation, and a cookie is echoed.
+     */
+    private record Question(
+            Name name, int type, int dclass, boolean tcp, String flags, @Nullable OPTRecord opt) {
         static Question of(Message query, boolean tcp) {
             Record question = query.getQuestion();
-            OPTRecord opt = query.getOPT();
             return new Question(
                     question.getName(),
                     question.getType(),
                     question.getDClass(),
                     tcp,
-                    opt != null && (opt.getFlags() & ExtendedFlags.DO) != 0);
+                    query.getHeader().printFlags(),
+                    query.getOPT());
         }
     }
 

@@ -2,6 +2,7 @@ package registry.agent.dns;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -10,12 +11,18 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.xbill.DNS.ClientSubnetOption;
+import org.xbill.DNS.CookieOption;
+import org.xbill.DNS.ExtendedFlags;
 import org.xbill.DNS.Flags;
 import org.xbill.DNS.Message;
+import org.xbill.DNS.OPTRecord;
+import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
 class RecursorsTest {
@@ -94,6 +101,40 @@ class RecursorsTest {
                 assertThat(recursors.resolve(good, false, OTHER_CLIENT)).isNotNull();
             }
             threads.shutdownNow();
+        }
+    }
+
+    @Test
+    void forwardsConcurrentQueriesThatDifferInFlagsOrOptions() throws Exception {
+        Message plain = DnsQueryHandlerTest.query("slow.example.", Type.A);
+        Message unvalidated = plain.clone();
+        unvalidated.getHeader().setFlag(Flags.CD);
+        var queries = new ArrayList<>(List.of(plain, unvalidated));
+        for (OPTRecord opt :
+                List.of(
+                        new OPTRecord(512, 0, 0),
+                        new OPTRecord(4096, 0, 0),
+                        new OPTRecord(512, 0, 0, ExtendedFlags.DO),
+                        new OPTRecord(512, 0, 0, 0, new CookieOption(new byte[8])),
+                        new OPTRecord(512, 0, 0, 0, new ClientSubnetOption(32, BUSY_CLIENT)),
+                        new OPTRecord(512, 0, 0, 0, new ClientSubnetOption(32, OTHER_CLIENT)))) {
+            queries.add(plain.clone());
+            queries.getLast().addRecord(opt, Section.ADDITIONAL);
+        }
+        try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
+            silent.setSoTimeout(WAIT_MILLIS);
+            var address = (InetSocketAddress) silent.getLocalSocketAddress();
+            var recursors = new Recursors(List.of(address), false, Duration.ofHours(1));
+            var threads = new ArrayList<Thread>();
+            for (Message query : queries) {
+                threads.add(
+                        Thread.startVirtualThread(
+                                () -> recursors.resolve(query, false, BUSY_CLIENT)));
+                var packet = new DatagramPacket(new byte[512], 512);
+                silent.receive(packet);
+                assertThat(new Message(packet.getData()).getOPT()).isEqualTo(query.getOPT());
+            }
+            threads.forEach(Thread::interrupt);
         }
     }
 
