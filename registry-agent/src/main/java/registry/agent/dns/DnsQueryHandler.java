@@ -120,12 +120,16 @@ final class DnsQueryHandler {
             domainQueries.measureSince(startNanos);
             return answer;
         } catch (ApiException e) {
-            log.debug(
-                    "failed to read catalog for DNS query: name={} error=\"{}\"",
-                    question.getName(),
-                    e.text());
-            return sizeLimit.encode(query, new ResponseBuilder(Rcode.SERVFAIL, false), config);
+            return sizeLimit.encode(query, catalogFailure(question, e), config);
         }
+    }
+
+    private static ResponseBuilder catalogFailure(Record question, ApiException e) {
+        log.debug(
+                "failed to read catalog for DNS query: name={} error=\"{}\"",
+                question.getName(),
+                e.text());
+        return new ResponseBuilder(Rcode.SERVFAIL, false);
     }
 
     /**
@@ -172,7 +176,13 @@ final class DnsQueryHandler {
             ResponseTruncator sizeLimit,
             DnsPeer client) {
         DnsNames.Reverse reverse = DnsNames.reverse(DnsNames.labels(question.getName()));
-        ResponseBuilder localResponse = reverse == null ? null : answerReverse(question, reverse);
+        ResponseBuilder localResponse;
+        try {
+            localResponse = reverse == null ? null : answerReverse(question, reverse);
+        } catch (ApiException e) {
+            // A recursor may know the address, but only the catalog could confirm an NXDOMAIN.
+            localResponse = catalogFailure(question, e);
+        }
         if (localResponse != null && !localResponse.groups.isEmpty()) {
             return sizeLimit.encode(query, localResponse, config);
         }

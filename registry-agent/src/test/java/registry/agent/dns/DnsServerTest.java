@@ -326,6 +326,25 @@ class DnsServerTest {
         }
     }
 
+    @Test
+    void forwardsReverseLookupWhileCatalogIsUnavailable() throws Exception {
+        int other =
+                start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
+        StubCatalog unavailable = catalog();
+        unavailable.down();
+        int port =
+                start(
+                        (", \"recursors\": [\"127.0.0.1:%d\"],"
+                                        + " \"dns_config\": {\"recursor_timeout\": \"30s\"}")
+                                .formatted(other),
+                        unavailable);
+
+        assertThat(answers(query(port, false, "2.0.0.10.in-addr.arpa.", Type.PTR)))
+                .containsExactly("b.node.dc1.other.");
+        assertThat(query(port, false, "1.0.0.10.in-addr.arpa.", Type.PTR).getRcode())
+                .isEqualTo(Rcode.SERVFAIL);
+    }
+
     /** Catalog queries that wait for unresponsive servers must not block recursive queries. */
     @Test
     void blockedCatalogQueriesDoNotStarveRecursion() throws Exception {
