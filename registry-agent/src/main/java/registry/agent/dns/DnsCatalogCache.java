@@ -37,6 +37,7 @@ import registry.rpc.Consistency;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 import registry.server.health.UiEndpoint;
@@ -44,7 +45,7 @@ import registry.server.preparedquery.QueryEndpoint;
 
 /**
  * A cache of the catalog data that the DNS interface reads. Reads use the token in {@link
- * registry.rpc.TokenContext}. A parsed response is reused for as long as its index and body are
+ * TokenContext}. A parsed response is reused for as long as its index and body are
  * unchanged. The index alone is not enough, because the body also depends on the token and the
  * default policy.
  */
@@ -101,6 +102,9 @@ final class DnsCatalogCache {
      */
     @GuardedBy("addressesLock")
     private long addressesReadNanos = System.nanoTime();
+
+    @GuardedBy("addressesLock")
+    private String addressesToken = "";
 
     /**
      * Creates the cache for the local datacenter.
@@ -336,7 +340,8 @@ final class DnsCatalogCache {
     /**
      * Returns a map from hex-encoded IP addresses to service names, for instances that have a
      * service address. Building the map requires reading all instances, so concurrent calls are
-     * coalesced. One read serves every caller that arrived before the read started.
+     * coalesced. One read serves every caller that has the same token and arrived before the read
+     * started.
      */
     Map<String, String> serviceAddresses() {
         long requestedNanos = System.nanoTime();
@@ -346,7 +351,8 @@ final class DnsCatalogCache {
             throw interrupted(e);
         }
         try {
-            if (addressesReadNanos - requestedNanos < 0) {
+            String token = TokenContext.secret();
+            if (addressesReadNanos - requestedNanos < 0 || !addressesToken.equals(token)) {
                 long startNanos = System.nanoTime();
                 ApiResponse nodes = read(UiEndpoint.NODES, "");
                 var names = new HashMap<String, String>();
@@ -356,6 +362,7 @@ final class DnsCatalogCache {
                 }
                 addresses = names;
                 addressesReadNanos = startNanos;
+                addressesToken = token;
             }
             return addresses;
         } finally {

@@ -48,6 +48,7 @@ import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
 import registry.server.acl.AclEndpoint;
 
 /** Tests of the DNS server over real sockets. */
@@ -440,6 +441,44 @@ class DnsServerTest {
         await().until(second::isDone);
         assertThat(second.exceptionNow()).isInstanceOf(ApiException.class);
         first.interrupt();
+    }
+
+    @Test
+    void concurrentReverseLookupsUseTheirOwnTokens() throws Exception {
+        var release = new CountDownLatch(1);
+        var servers =
+                new ServerClient() {
+                    @Override
+                    public ApiResponse call(ServerRequest request, Duration timeout)
+                            throws InterruptedException {
+                        return call(request);
+                    }
+
+                    @Override
+                    public ApiResponse call(ServerRequest request) throws InterruptedException {
+                        release.await();
+                        return catalog()
+                                .service("a", request.token(), "10.0.1.1", 80, "passing")
+                                .call(request);
+                    }
+                };
+        var cache = new DnsCatalogCache(servers, DnsQueryHandlerTest.config("{}").dns(), true);
+        List<String> tokens = List.of("old", "old", "new");
+        var lookups = new ArrayList<Future<Map<String, String>>>();
+        for (String secret : tokens) {
+            var lookup =
+                    new FutureTask<Map<String, String>>(
+                            () -> TokenContext.as(secret, cache::serviceAddresses));
+            lookups.add(lookup);
+            Thread thread = Thread.ofPlatform().daemon().start(lookup);
+            await().until(() -> thread.getState() == Thread.State.WAITING);
+        }
+
+        release.countDown();
+
+        for (int i = 0; i < tokens.size(); i++) {
+            assertThat(lookups.get(i).get().values()).containsExactly(tokens.get(i));
+        }
     }
 
     /** If dnsmasq and the agent forward to each other, one query must not turn into a flood. */
