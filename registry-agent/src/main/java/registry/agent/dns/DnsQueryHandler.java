@@ -1,6 +1,7 @@
 package registry.agent.dns;
 
 import java.io.IOException;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -166,7 +167,11 @@ final class DnsQueryHandler {
     }
 
     private @Nullable AuthoritativeAnswers zoneOf(Name name) {
-        return zones.stream().filter(zone -> name.subdomain(zone.name())).findFirst().orElse(null);
+        // One domain can be a subdomain of the other.
+        return zones.stream()
+                .filter(zone -> name.subdomain(zone.name()))
+                .max(Comparator.comparingInt(zone -> zone.name().labels()))
+                .orElse(null);
     }
 
     private byte[] answerOutsideZones(

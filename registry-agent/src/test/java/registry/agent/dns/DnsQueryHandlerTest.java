@@ -501,6 +501,18 @@ class DnsQueryHandlerTest {
                 .hasToString("m0.node.dc1.corp.example.");
     }
 
+    @ParameterizedTest
+    @CsvSource({"example, corp.example", "corp.example, example"})
+    void servesDomainsThatAreNested(String domain, String altDomain) throws IOException {
+        registerInstances(1);
+        DnsQueryHandler handler =
+                handler("{\"domain\": \"%s\", \"alt_domain\": \"%s\"}".formatted(domain, altDomain));
+        for (String each : List.of(domain, altDomain)) {
+            assertThat(records(udp(handler, query("many.service." + each + ".", Type.A))))
+                    .containsExactly("A 10.1.0.0");
+        }
+    }
+
     @Test
     void followsCnamesUpToDepthLimit() throws IOException {
         catalog.node("loop", "loop.node.consul", Map.of());
