@@ -45,9 +45,8 @@ import registry.server.preparedquery.QueryEndpoint;
 
 /**
  * A cache of the catalog data that the DNS interface reads. Reads use the token in {@link
- * TokenContext}. A parsed response is reused for as long as its index and body are
- * unchanged. The index alone is not enough, because the body also depends on the token and the
- * default policy.
+ * TokenContext}. A parsed response is reused for as long as its index and body are unchanged. The
+ * index alone is not enough, because the body also depends on the token and the default policy.
  */
 final class DnsCatalogCache {
 

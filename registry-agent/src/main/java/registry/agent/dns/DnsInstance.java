@@ -57,8 +57,7 @@ record DnsInstance(
         if (recordTarget == null) {
             return null;
         }
-        Name nodeName =
-                hasServiceAddress ? null : DnsNames.of(entry.node().node(), "node", zone);
+        Name nodeName = hasServiceAddress ? null : DnsNames.of(entry.node().node(), "node", zone);
         Name targetName =
                 nodeName != null
                         ? nodeName

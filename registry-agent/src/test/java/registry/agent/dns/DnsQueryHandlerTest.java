@@ -506,7 +506,9 @@ class DnsQueryHandlerTest {
     void servesDomainsThatAreNested(String domain, String altDomain) throws IOException {
         registerInstances(1);
         DnsQueryHandler handler =
-                handler("{\"domain\": \"%s\", \"alt_domain\": \"%s\"}".formatted(domain, altDomain));
+                handler(
+                        "{\"domain\": \"%s\", \"alt_domain\": \"%s\"}"
+                                .formatted(domain, altDomain));
         for (String each : List.of(domain, altDomain)) {
             assertThat(records(udp(handler, query("many.service." + each + ".", Type.A))))
                     .containsExactly("A 10.1.0.0");
@@ -742,7 +744,9 @@ class DnsQueryHandlerTest {
         catalog.datacenter("far").query("failover", "web", "");
         var far = new StubCatalog().datacenter("old").node("c", "10.2.0.1", Map.of());
         far.service("c", "web", "", 80, "passing");
-        far.datacenter("far").node("d", "10.2.0.2", Map.of()).service("d", "api", "", 80, "passing");
+        far.datacenter("far")
+                .node("d", "10.2.0.2", Map.of())
+                .service("d", "api", "", 80, "passing");
 
         assertThat(records(udp(federatedHandler(far), query(name + ".consul.", Type.SRV))))
                 .containsExactly("SRV 1 5 80 " + target + ".consul.");

@@ -12,6 +12,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.server.health.HealthEndpoint;
@@ -123,8 +126,10 @@ class AgentCacheTest {
         assertThatThrownBy(() -> read(withShortLivedToken)).hasMessage("away");
     }
 
-    @Test
-    void retriesFailedTokenLookup() throws InterruptedException {
+    @ParameterizedTest
+    @EnumSource(names = {"UNREACHABLE", "REFUSED"})
+    void retriesFailedTokenLookup(ApiException.Kind failure) throws InterruptedException {
+        site.failure = failure;
         ServerRequest withExpiredToken = WEB.withToken("expired");
         site.grant = "{\"ExpirationTime\": \"2020-01-01T00:00:00Z\"}";
         ApiResponse response = site.call(withExpiredToken);

@@ -26,6 +26,7 @@ final class Site implements ServerClient {
     String grant = "{}";
     long index = 7;
     boolean unreachable;
+    ApiException.Kind failure = ApiException.Kind.UNREACHABLE;
 
     int pendingCount;
     private boolean onlyHealthChanged;
@@ -62,7 +63,7 @@ final class Site implements ServerClient {
                 } while (onlyHealthChanged && request.route() == CatalogEndpoint.SERVICE);
             }
             if (unreachable) {
-                throw new ApiException(ApiException.Kind.UNREACHABLE, "away");
+                throw new ApiException(failure, "away");
             }
         } finally {
             pendingCount--;
