@@ -121,7 +121,10 @@ final class RemoteAliasCheck implements Check {
         }
     }
 
-    /** Queries the leader or, if there is none, any server. */
+    /**
+     * Queries the leader or, if there is none, any server. A blocking query that is rejected is
+     * repeated once, because its token may have been replaced and then deleted while it waited.
+     */
     private ApiResponse query(Context context, RpcRoute route, long minIndex)
             throws InterruptedException {
         ServerRequest request =
@@ -129,10 +132,13 @@ final class RemoteAliasCheck implements Check {
         try {
             return context.servers().call(request.waiting(minIndex, maxWait));
         } catch (ApiException e) {
-            if (e.kind().isRejection()) {
+            if (!e.kind().isRejection()) {
+                return context.servers().call(request.with(Consistency.STALE));
+            }
+            if (minIndex == 0) {
                 throw e;
             }
-            return context.servers().call(request.with(Consistency.STALE));
+            return query(context, route, 0);
         }
     }
 }

@@ -10,11 +10,15 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.local.FakeServers;
+import registry.agent.token.AgentTokenClient;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.tls.TlsFiles;
@@ -65,6 +69,32 @@ class RemoteAliasCheckTest {
 
         assertThat(new RemoteAliasCheck().run(context(withoutLeader)).status())
                 .isEqualTo("passing");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"new, passing", "old, critical"})
+    void failsForADeletedTokenOnlyIfItWasNotReplaced(String nextToken, String status)
+            throws Exception {
+        servers.registerExternally("n2", web(), check("passing"));
+        var token = new AtomicReference<>("old");
+        var isDeleted = new AtomicBoolean();
+        ServerClient rotating =
+                request -> {
+                    if (request.minIndex() != 0) {
+                        token.set(nextToken);
+                        isDeleted.set(true);
+                    }
+                    if (isDeleted.get() && request.token().equals("old")) {
+                        throw new ApiException(
+                                ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
+                    }
+                    return servers.call(request);
+                };
+        Check.Context context = context(new AgentTokenClient(rotating, token::get));
+        var alias = new RemoteAliasCheck();
+        assertThat(alias.run(context).status()).isEqualTo("passing");
+
+        assertThat(alias.run(context).status()).isEqualTo(status);
     }
 
     @Test
