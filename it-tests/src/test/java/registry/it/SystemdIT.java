@@ -13,9 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.harness.CleanupReaper;
 
-/**
- * Tests that an agent sends the expected notifications to systemd and writes no secrets to its log.
- */
+/** Tests an agent that runs under systemd: its notifications, its log and how it is stopped. */
 final class SystemdIT {
     /**
      * A script that prints each notification as one line. It is written in Python because the JDK
@@ -91,6 +89,35 @@ final class SystemdIT {
             assertThat(agent.log()).satisfies(SystemdIT::assertContainsNoSecret);
         } finally {
             systemd.destroyForcibly();
+        }
+    }
+
+    @Test
+    void stopDoesNotFailRunningChecks() throws Exception {
+        Path started = directory.resolve("started");
+        try (AgentProcess agent = AgentProcess.agent().with("enable_script_checks", true).start()) {
+            agent.put(
+                    "/v1/agent/service/register",
+                    """
+                    {"Name": "web", "Checks": [
+                        {"CheckID": "api", "Status": "passing", "Interval": "1s", "Timeout": "1h",
+                         "HTTP": "http://127.0.0.1:%d/v1/kv/absent?index=999999999"},
+                        {"CheckID": "script", "Status": "passing", "Interval": "1s", "Timeout": "1h",
+                         "Args": ["sh", "-c", "touch %s; sleep 600"]}]}
+                    """
+                            .formatted(agent.httpPort(), started));
+            agent.put("/v1/agent/check/run/api", "");
+            await().until(() -> Files.exists(started));
+
+            // See systemd.kill(5). By default, every process of the unit receives the signal.
+            Path unit = Launcher.home().resolve("etc/systemd/registry.service");
+            if (!Files.readAllLines(unit).contains("KillMode=mixed")) {
+                agent.process().descendants().forEach(ProcessHandle::destroy);
+            }
+            agent.signal("TERM");
+
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
+            assertThat(agent.log().lines().filter(line -> line.contains("check is now"))).isEmpty();
         }
     }
 

@@ -125,6 +125,8 @@ public final class Agent implements AgentControl, AutoCloseable {
                     () -> agent.reloadAndLog("caught signal: signal=hangup"), agent.metrics::log);
             boolean gracefully = shutdown.await();
             status.stopping();
+            // A check that uses this agent's HTTP API or DNS server would fail when they close.
+            agent.local.stopChecks();
             if (gracefully) {
                 agent.leaveCluster();
             }

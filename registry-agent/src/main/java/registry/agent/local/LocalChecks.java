@@ -237,6 +237,10 @@ final class LocalChecks implements AutoCloseable {
         }
     }
 
+    void stopAll() {
+        localTables.allChecks().forEach(this::stop);
+    }
+
     private void stop(LocalCheck check) {
         CheckScheduler.Job job = localTables.withLock(check::stop);
         if (job != null) {
@@ -543,7 +547,7 @@ final class LocalChecks implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        localTables.allChecks().forEach(this::stop);
+        stopAll();
     }
 
     private static boolean isFailedSerfHealth(HealthCheck check) {

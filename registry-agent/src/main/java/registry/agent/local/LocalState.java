@@ -464,6 +464,11 @@ public final class LocalState implements AutoCloseable {
         catalogSync.close();
     }
 
+    /** Stops the checks, and discards the runs in progress. TTL updates are still recorded. */
+    public void stopChecks() {
+        localChecks.stopAll();
+    }
+
     /**
      * Stops the checks and anti-entropy and flushes pending writes. Does not deregister anything.
      */
