@@ -6,12 +6,14 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.AclGrants;
 import registry.api.AclObject;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
+import registry.api.json.Json;
 import registry.common.acl.Authorizer;
 import registry.server.state.Deterministic;
 import registry.server.state.StateView;
@@ -105,11 +107,8 @@ public final class ReplicatedAclTable {
 
     /** The changes that bring the replicas in line with the primary datacenter. */
     static final class Difference {
-        /**
-         * The maximum number of tokens per command. This limit keeps a command far below the
-         * maximum Raft entry size.
-         */
-        private static final int MAX_TOKENS_PER_COMMAND = 5_000;
+        /** The size at which a command is split, well below the maximum Raft entry size. */
+        private static final int MAX_COMMAND_BYTES = 4 << 20;
 
         private final StateView local;
         private final AclReplicationPayload remote;
@@ -224,19 +223,39 @@ public final class ReplicatedAclTable {
         }
 
         /**
-         * Returns the next command to propose, or null if the replicas are up to date. The number
-         * of tokens per command is limited, so further commands may be needed.
+         * Returns the next command to propose, or null if the replicas are up to date. A large
+         * difference needs several commands. Deletions come first, followed by policies, roles and
+         * tokens, so that no object is stored before those that it links to.
          */
         AclOp.@Nullable Copy nextCommand() {
             List<String> gone =
                     local.table(REPLICAS).rows().keySet().stream()
                             .filter(key -> !remoteKeys.contains(key))
                             .toList();
-            var batch =
-                    List.copyOf(tokens.subList(0, Math.min(tokens.size(), MAX_TOKENS_PER_COMMAND)));
-            return gone.isEmpty() && policies.isEmpty() && roles.isEmpty() && batch.isEmpty()
-                    ? null
-                    : new AclOp.Copy(remote.cluster(), policies, roles, batch, gone);
+            List<?> changed = Stream.of(policies, roles, tokens).flatMap(List::stream).toList();
+            if (gone.isEmpty() && changed.isEmpty()) {
+                return null;
+            }
+            long bytes = Json.write(gone).length;
+            int count = 0;
+            for (Object each : changed) {
+                bytes += Json.write(each).length;
+                // An object that exceeds the limit by itself gets its own command.
+                if (bytes > MAX_COMMAND_BYTES && (count > 0 || !gone.isEmpty())) {
+                    break;
+                }
+                count++;
+            }
+            return new AclOp.Copy(
+                    remote.cluster(),
+                    first(policies, count),
+                    first(roles, count - policies.size()),
+                    first(tokens, count - policies.size() - roles.size()),
+                    gone);
+        }
+
+        private static <T> List<T> first(List<T> objects, int count) {
+            return List.copyOf(objects.subList(0, Math.clamp(count, 0, objects.size())));
         }
     }
 }

@@ -11,6 +11,7 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.server.fsm.Fsm;
 import registry.server.state.Op;
@@ -47,6 +48,37 @@ final class ReplicatedAclTableTest {
                         .isEqualTo(isReported ? "ACL not found" : permissions(primary, token));
             }
         }
+    }
+
+    /** The policies, the roles and the tokens each exceed the 7 MiB limit of a Raft command. */
+    @Test
+    void splitsLargeDifferenceWithoutStoringTokenBeforeItsLinks() {
+        String description = "x".repeat(1_000_000);
+        List<String> ids = List.of("a", "b", "c", "d", "e", "f", "g", "h");
+        for (String id : ids) {
+            var links = List.of(new AclGrants.Link(id, ""));
+            var grants = new AclGrants(links, List.of(), List.of(), List.of());
+            var policy = AclPolicy.of(id, id, description, RULES.getFirst());
+            var role = new AclRole(id, id, description, grants, "", 0, 0);
+            var token =
+                    new AclToken(
+                            id, id, description, links, AclGrants.NONE, false, "", "", "", "", 0, 0);
+            primary = after(primary, new AclOp.PutPolicy(policy, true));
+            primary = after(primary, new AclOp.PutRole(role, true));
+            primary = after(primary, new AclOp.CreateToken(token, 0));
+        }
+
+        var payload = AclReplicationPayload.of(primary, "");
+        AclOp.Copy copy;
+        while ((copy = new ReplicatedAclTable.Difference(secondary, payload).nextCommand()) != null) {
+            assertThat(Json.write(copy).length).isBetween(description.length(), 7 << 20);
+            secondary = after(secondary, copy);
+            for (String id : ids) {
+                assertThat(permissions(secondary, id))
+                        .isIn("ACL not found", permissions(primary, id));
+            }
+        }
+        assertThat(AclReplicationPayload.of(secondary, "").digest()).isEqualTo(payload.digest());
     }
 
     private List<String> replicate() {
