@@ -117,6 +117,27 @@ final class DatacentersIT {
     }
 
     @Test
+    void translatesQueryResultOnlyForAgentInAnotherDatacenter() throws Exception {
+        String query =
+                """
+                {"Name":"db","Service":{"Service":"db","Failover":{"Datacenters":["dc1"]}}}\
+                """;
+        String service =
+                """
+                {"Node":"db1","Address":"10.1.0.2","TaggedAddresses":{"wan":"192.0.2.1"},
+                 "Service":{"Service":"db"}}\
+                """;
+        assertThat(dc2.send("POST", "/v1/query", query).status()).isEqualTo(200);
+        assertThat(dc1.send("PUT", "/v1/catalog/register", service).status()).isEqualTo(200);
+
+        await().untilAsserted(() ->
+                assertThat(dc2.get("/v1/query/db/execute").text())
+                        .contains("\"Address\":\"192.0.2.1\""));
+        assertThat(dc1.get("/v1/query/db/execute?dc=dc2").text())
+                .contains("\"Address\":\"10.1.0.2\"");
+    }
+
+    @Test
     void webUiShowsRemoteDatacenter() throws Exception {
         Browser.assumeInstalled();
         dc2.send("PUT", "/v1/kv/page", "x");

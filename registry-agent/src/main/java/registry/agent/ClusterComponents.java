@@ -254,7 +254,9 @@ final class ClusterComponents {
     ServerClient servers(Metrics metrics) {
         var metered = new MeteredServerClient(router, metrics);
         return new DatacenterFailoverClient(
-                config.wan().translateAddrs() ? new WanAddressTranslator(metered) : metered);
+                config.wan().translateAddrs()
+                        ? new WanAddressTranslator(metered, config.node().datacenter())
+                        : metered);
     }
 
     /**

@@ -16,23 +16,26 @@ import registry.server.preparedquery.QueryEndpoint;
  * other datacenters, it replaces node and service addresses with their {@code wan} tagged
  * addresses.
  */
-public record WanAddressTranslator(ServerClient serverClient) implements ServerClient.Forwarding {
+public record WanAddressTranslator(ServerClient serverClient, String localDatacenter)
+        implements ServerClient.Forwarding {
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         boolean isRemote = !request.datacenter().isEmpty();
         return ((isRemote && request.route().has(RouteFlag.ADDRESSES))
                         || request.route() == QueryEndpoint.EXECUTE)
-                ? translated(serverClient.call(request.streamed(false)), isRemote, request.pretty())
+                ? translated(serverClient.call(request.streamed(false)), request.pretty())
                 : serverClient.call(request);
     }
 
-    private static ApiResponse translated(ApiResponse response, boolean isRemote, boolean pretty) {
+    private ApiResponse translated(ApiResponse response, boolean pretty) {
         if (!response.found()) {
             return response;
         }
         JsonNode body = DecodingMemory.tree(response.body());
-        if (!isRemote && body.path("Failovers").asInt() == 0) {
+        // A prepared query names the datacenter of its instances. Even a remote query can fail over
+        // to the local datacenter.
+        if (body.path("Datacenter").asText().equals(localDatacenter)) {
             return response;
         }
         translate(body);
