@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -37,6 +38,7 @@ import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.kv.KvEndpoint;
 import registry.server.rpc.Proposer;
+import registry.server.rpc.TokenResolver;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateStore;
@@ -47,9 +49,13 @@ final class AclReplicatorTest {
     private static final String ROOT = "root";
     private static final String RULES = "key_prefix \"\" { policy = \"read\" }";
 
+    private final AtomicBoolean isLeader = new AtomicBoolean(true);
+    private final AtomicReference<Instant> now =
+            new AtomicReference<>(Instant.parse("2026-01-01T00:00:00Z"));
+
     @TempDir private Path primaryDir;
     @TempDir private Path dataDir;
-    private TestServer primary;
+    private volatile TestServer primary;
     private TestServer secondary;
     private PrimaryLink link;
 
@@ -210,8 +216,8 @@ final class AclReplicatorTest {
                                 "the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
     }
 
-    @Test
-    void delaysFailureReportAgainAfterReelection() {
+    /** Starts a replicator with its own store, which reads {@link #isLeader} and {@link #now}. */
+    private AclReplicator standaloneReplicator(Supplier<String> secret) {
         var store = new StateStore(new StateWatches(waiters -> {}));
         var proposer =
                 new Proposer() {
@@ -222,17 +228,77 @@ final class AclReplicatorTest {
                         return null;
                     }
                 };
+        return new AclReplicator(
+                new PrimaryDatacenter("dc0", link, secret),
+                store,
+                proposer,
+                isLeader::get,
+                new TestClock(System::nanoTime, now::get));
+    }
+
+    @Test
+    void reportsIndexLagAndLastError() {
+        Instant elected = now.get();
+        var secret = new AtomicReference<Supplier<String>>(() -> "");
+        try (var replicator = standaloneReplicator(() -> secret.get().get())) {
+            await().until(() -> replicator.status().lastError().equals(elected));
+            now.set(elected.plusSeconds(10));
+            AclReplication failing = replicator.status();
+            assertThat(failing.lastErrorMessage()).isEqualTo("acl.tokens.replication is not set");
+            assertThat(failing.lastSuccess()).isEqualTo(AclReplication.NEVER);
+            assertThat(failing.secondsAgo()).isEqualTo(10);
+            assertThat(failing.replicatedIndex()).isZero();
+
+            createPolicy(primary, ROOT, "app", RULES);
+            long index = primary.state().index(TokenResolver.SCOPE);
+            secret.set(() -> ROOT);
+            await().until(() -> replicator.status().replicatedIndex() >= index);
+            AclReplication recovered = replicator.status();
+            assertThat(recovered.lastErrorMessage()).isEmpty();
+            assertThat(recovered.lastError()).isAfterOrEqualTo(elected);
+            assertThat(recovered.lastSuccess()).isEqualTo(now.get());
+            assertThat(recovered.secondsAgo()).isZero();
+
+            secret.set(() -> {
+                throw new IllegalStateException("bug");
+            });
+            createPolicy(primary, ROOT, "wakeup", RULES);
+            await().until(() -> replicator.status().lastErrorMessage().endsWith("Exception: bug"));
+            now.set(elected.plusSeconds(15));
+            assertThat(replicator.status().secondsAgo()).isEqualTo(5);
+
+            isLeader.set(false);
+            assertThat(replicator.status().lastSuccess()).isEqualTo(AclReplication.NEVER);
+            assertThat(replicator.status().secondsAgo()).isZero();
+        }
+    }
+
+    @Test
+    void reportsPauseUntilRebuiltPrimaryIsAccepted(@TempDir Path emptyDir) {
+        createPolicy(primary, ROOT, "app", RULES);
+        String secret = createToken(primary, ROOT, "app", false).path("SecretID").asText();
+        startReplication();
+        await().until(() -> mayRead(secret));
+
+        link.cut = true;
+        primary.close();
+        await().until(() -> !status("").lastErrorMessage().isEmpty());
+        primary = server(emptyDir, ROOT);
+        link.cut = false;
+        await().until(() -> status("").lastErrorMessage().startsWith("replication is paused"));
+        assertThat(mayRead(secret)).isTrue();
+
+        assertThatThrownBy(() -> write(secondary, secret, "PUT /v1/acl/replication", "", ""))
+                .hasMessageStartingWith("Permission denied");
+        write(secondary, ROOT, "PUT /v1/acl/replication", "", "");
+        await().until(() -> status("").lastErrorMessage().isEmpty());
+        assertThat(mayRead(secret)).isFalse();
+    }
+
+    @Test
+    void delaysFailureReportAgainAfterReelection() {
         var secret = new AtomicReference<>(ROOT);
-        var isLeader = new AtomicBoolean(true);
-        var now = new AtomicReference<>(Instant.parse("2026-01-01T00:00:00Z"));
-        var source = new PrimaryDatacenter("dc0", link, secret::get);
-        try (var replicator =
-                new AclReplicator(
-                        source,
-                        store,
-                        proposer,
-                        isLeader::get,
-                        new TestClock(System::nanoTime, now::get))) {
+        try (var replicator = standaloneReplicator(secret::get)) {
             await().until(() -> replicator.status().lastSuccess().equals(now.get()));
             secret.set("");
             // Create a policy to wake the blocking query. The replicator then notices that its
@@ -296,6 +362,11 @@ final class AclReplicatorTest {
                                 .formatted(token.path("AccessorID").asText()));
         assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();
         assertThat(mayRead(secret)).isFalse();
+
+        // A local token advances the primary's index, but leaves nothing to replicate.
+        long index = createToken(primary, ROOT, "app", true).path("ModifyIndex").asLong();
+        await().until(() -> status("").replicatedIndex() >= index);
+        assertThat(status("own").conflicts()).hasSize(2);
 
         write(secondary, "own", "DELETE /v1/acl/policy/", localPolicyId, "");
         createPolicy(primary, ROOT, "news", "");
