@@ -62,7 +62,18 @@ final class ReplicatedAclTableTest {
             var role = new AclRole(id, id, description, grants, "", 0, 0);
             var token =
                     new AclToken(
-                            id, id, description, links, AclGrants.NONE, false, "", "", "", "", 0, 0);
+                            id,
+                            id,
+                            description,
+                            links,
+                            AclGrants.NONE,
+                            false,
+                            "",
+                            "",
+                            "",
+                            "",
+                            0,
+                            0);
             primary = after(primary, new AclOp.PutPolicy(policy, true));
             primary = after(primary, new AclOp.PutRole(role, true));
             primary = after(primary, new AclOp.CreateToken(token, 0));
@@ -70,7 +81,8 @@ final class ReplicatedAclTableTest {
 
         var payload = AclReplicationPayload.of(primary, "");
         AclOp.Copy copy;
-        while ((copy = new ReplicatedAclTable.Difference(secondary, payload).nextCommand()) != null) {
+        while ((copy = new ReplicatedAclTable.Difference(secondary, payload).nextCommand())
+                != null) {
             assertThat(Json.write(copy).length).isBetween(description.length(), 7 << 20);
             secondary = after(secondary, copy);
             for (String id : ids) {
