@@ -105,7 +105,7 @@ public final class SerfHealthReconciler {
 
     /**
      * The names of the members that were last seen in the failed state. After gossip drops one of
-     * these members, its node is deregistered unless it is protected.
+     * these members, its node is deregistered unless it is protected or external.
      */
     private final Set<String> failed = new HashSet<>();
 
@@ -176,6 +176,8 @@ public final class SerfHealthReconciler {
         registerAll();
         failed.removeAll(known);
         failed.removeIf(this::isProtected);
+        // A member also disappears from the view when an external node takes its name.
+        failed.removeIf(name -> !CatalogTable.hasSerfHealth(store.current(), name));
         failed.forEach(name -> runLoggingRejection(name, () -> deregister(name, "forgotten")));
         failed.clear();
         for (MembershipView.Peer member : all) {

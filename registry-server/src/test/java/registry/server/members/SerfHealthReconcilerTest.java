@@ -228,6 +228,34 @@ class SerfHealthReconcilerTest {
         awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"FAILED", "LEFT", "reaped"})
+    void keepsExternalNodeThatTakesTheNameOfFailedMember(String gossipState) {
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
+        awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED, NODE_ID);
+        awaitWakeUp().until(() -> health("n2").contains("\"critical\""));
+
+        test.deregister("{\"Node\":\"n2\"}");
+        test.register(
+                """
+                {"Node":"n2","Address":"10.0.0.2","Service":{"Service":"db"}}\
+                """);
+        if (gossipState.equals("reaped")) {
+            test.members.forget("n2");
+        } else {
+            test.members.put(
+                    "n2", "10.0.0.2", 0, MembershipView.State.valueOf(gossipState), NODE_ID);
+        }
+        // The second registration shows that the run that made the first one has finished.
+        for (String node : List.of("n3", "n4")) {
+            test.members.put(node, "10.0.0.3", 0, MembershipView.State.ALIVE);
+            awaitWakeUp().until(() -> health(node).contains("\"passing\""));
+        }
+
+        assertThat(test.text("GET /v1/catalog/service/", "db")).contains("\"n2\"");
+    }
+
     private void advanceClock(Duration time) {
         test.nanos.addAndGet(time.toNanos());
         test.members.put("n4", "10.0.0.4", 0, MembershipView.State.LEAVING);
