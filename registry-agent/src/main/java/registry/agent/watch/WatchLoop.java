@@ -125,6 +125,7 @@ public final class WatchLoop {
                 sleeper.sleep(RESTART_SETTLE_DELAY);
                 continue;
             }
+            state.markStarted();
             if (!handler.handle(current, changes)) {
                 return;
             }

@@ -107,6 +107,16 @@ final class WatchState {
     }
 
     /**
+     * Clears the stored state before a call, so that a restart repeats an unfinished call. The
+     * handler may have applied its input even if the data then returns to the last handled result.
+     */
+    void markStarted() {
+        if (!isEventWatch) {
+            save.accept("");
+        }
+    }
+
+    /**
      * Records that the current call has failed, so that a restart repeats it. The shutdown may have
      * caused the failure, because systemd signals the handler together with the agent.
      */

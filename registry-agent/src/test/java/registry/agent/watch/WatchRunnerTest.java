@@ -192,6 +192,28 @@ class WatchRunnerTest {
         assertThat(text("calls")).isEqualTo("called\n");
     }
 
+    // The interrupted handler may already have applied the value that no longer exists.
+    @Test
+    void repeatsInterruptedCallAfterRestartWhenItsChangeWasUndone() {
+        WatchDefinition definition =
+                watch(
+                        """
+                        {"type": "key", "key": "primary",
+                         "handler": "cd %s; cat > applied; if grep -q db2 applied; then sleep 600; fi"}
+                        """
+                                .formatted(directory));
+        agent.set(3, 200, "[{\"Value\": \"db1\"}]");
+        restartUntilBlocked(definition);
+        agent.set(4, 200, "[{\"Value\": \"db2\"}]");
+        await().until(() -> text("applied").contains("db2"));
+        watchRunner.close();
+
+        agent.set(5, 200, "[{\"Value\": \"db1\"}]");
+        restartUntilBlocked(definition);
+
+        assertThat(directory.resolve("applied")).content().contains("db1");
+    }
+
     /** Restarts the runner, and waits until the watch has processed its first result. */
     private void restartUntilBlocked(WatchDefinition definition) {
         watchRunner.close();
