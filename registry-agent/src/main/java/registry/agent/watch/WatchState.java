@@ -30,8 +30,8 @@ final class WatchState {
     private static final Set<String> KV_TYPES = Set.of("key", "keyprefix");
 
     /**
-     * The fields that are ignored when two results are compared. These indexes can change when a
-     * node registers again, even if its data is the same.
+     * The fields that are ignored when a result is compared with the state of an earlier run. These
+     * indexes can change when a node registers again, even if its data is the same.
      */
     private static final Set<String> INDEX_FIELDS = Set.of("CreateIndex", "ModifyIndex");
 
@@ -46,6 +46,13 @@ final class WatchState {
      * watch, this field instead holds the IDs of the seen events, separated by spaces.
      */
     private String digest;
+
+    /**
+     * The digest of the last result with its indexes, or null until this run has handled or skipped
+     * a result. Only the indexes reveal a change that was undone between two queries, and a handler
+     * that queries the API itself may have seen that change.
+     */
+    private @Nullable String exactDigest;
 
     private boolean first;
     private boolean restored;
@@ -78,7 +85,14 @@ final class WatchState {
      */
     @Nullable JsonNode changesIn(JsonNode result) {
         if (!isEventWatch) {
-            boolean same = digest(result).equals(digest);
+            String exact = digest(result);
+            boolean same =
+                    exactDigest == null
+                            ? digest(withoutIndexes(result.deepCopy())).equals(digest)
+                            : exact.equals(exactDigest);
+            if (same) {
+                exactDigest = exact;
+            }
             restored &= !same;
             return same ? null : result;
         }
@@ -135,7 +149,8 @@ final class WatchState {
             }
             digest = String.join(" ", eventIds);
         } else {
-            digest = digest(result);
+            digest = digest(withoutIndexes(result.deepCopy()));
+            exactDigest = digest(result);
         }
         // Events do not survive a restart, so they cannot be repeated.
         save.accept(hasCallFailed && !isEventWatch ? "" : digest);
@@ -143,7 +158,7 @@ final class WatchState {
     }
 
     private static String digest(JsonNode result) {
-        return UUID.nameUUIDFromBytes(Json.write(withoutIndexes(result.deepCopy()))).toString();
+        return UUID.nameUUIDFromBytes(Json.write(result)).toString();
     }
 
     private static JsonNode withoutIndexes(JsonNode result) {

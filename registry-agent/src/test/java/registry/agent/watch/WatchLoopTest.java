@@ -187,6 +187,25 @@ class WatchLoopTest {
         assertThat(next()).startsWith("8 ");
     }
 
+    // A handler that queries the API itself may have seen the state between the two results.
+    @ParameterizedTest
+    @CsvSource({"nodes", "keyprefix"})
+    void handlesChangeThatWasUndone(String type) throws InterruptedException {
+        String watch = "{\"type\": \"%s\"}".formatted(type);
+        agent.set(3, 200, "[{\"ModifyIndex\":3}]");
+        run(watch);
+        assertThat(next()).startsWith("3 ");
+        agent.set(5, 200, "[{\"ModifyIndex\":5}]");
+        assertThat(next()).startsWith("5 ");
+        stopWatch();
+
+        agent.set(7, 200, "[{\"ModifyIndex\":7}]");
+        run(watch);
+        await().until(() -> agent.requests().stream().anyMatch(each -> each.endsWith("index=7")));
+        agent.set(9, 200, "[{\"ModifyIndex\":9}]");
+        assertThat(next()).startsWith("9 ");
+    }
+
     private void stopWatch() throws InterruptedException {
         thread.interrupt();
         thread.join();
