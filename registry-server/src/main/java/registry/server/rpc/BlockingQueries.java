@@ -184,7 +184,7 @@ public final class BlockingQueries implements AutoCloseable {
             if (request.route().kind() != RpcRoute.Kind.QUERY
                     || request.minIndex() != 0
                     || request.consistency() == Consistency.CONSISTENT
-                    || !canServe(request)
+                    || !canServe(request, store.current())
                     || (!ServerRoute.queryOptions(request).isCheap(request)
                             && !wasSmall(request, access.caller(store.current(), request)))) {
                 return null;
@@ -229,7 +229,7 @@ public final class BlockingQueries implements AutoCloseable {
         Duration maxWait = request.maxWait();
         long deadlineNanos = System.nanoTime() + (maxWait.isNegative() ? 0 : maxWait.toNanos());
         CompiledPolicy rules = CompiledPolicy.ALL;
-        if (canServe(request)) {
+        if (canServe(request, store.current())) {
             State state = store.current();
             rules = access.caller(state, request).rules();
             long aclIndex = state.index(TokenResolver.SCOPE);
@@ -280,9 +280,6 @@ public final class BlockingQueries implements AutoCloseable {
      * @param rules the caller's ACL rules when the query started
      */
     private boolean hasChanged(ServerRequest request, ReadPlan readPlan, CompiledPolicy rules) {
-        if (!canServe(request)) {
-            return true;
-        }
         try {
             View view =
                     ReadThrottle.run(request, throttle -> new View(request, readPlan, throttle));
@@ -321,10 +318,10 @@ public final class BlockingQueries implements AutoCloseable {
      * snapshot, whose age is unknown. It therefore serves no reads, not even stale ones, until it
      * has caught up with a leader once.
      */
-    private boolean canServe(ServerRequest request) {
+    private boolean canServe(ServerRequest request, State state) {
         boolean canServeStale =
                 request.consistency() == Consistency.STALE
-                        && store.current().index() > 0
+                        && state.index() > 0
                         && consensus.lastContactMillis() != Consensus.NEVER;
         return !closed && (canServeStale || consensus.isReadyLeader());
     }
@@ -332,9 +329,6 @@ public final class BlockingQueries implements AutoCloseable {
     /** Builds the response from the current state. */
     private ApiResponse reply(ServerRequest request, ReadPlan readPlan)
             throws InterruptedException {
-        if (!canServe(request)) {
-            throw ApiException.noLeader();
-        }
         try {
             return ReadThrottle.run(
                     request,
@@ -376,6 +370,10 @@ public final class BlockingQueries implements AutoCloseable {
             ageMillis =
                     request.consistency() == Consistency.STALE ? consensus.lastContactMillis() : 0;
             state = store.current();
+            // Check for each view, because the state may be discarded while a read is queued.
+            if (!canServe(request, state)) {
+                throw ApiException.noLeader();
+            }
             caller = access.caller(state, request);
             // Compute the index from visible rows only, so that it does not reveal hidden keys.
             index = readPlan.index(rows());

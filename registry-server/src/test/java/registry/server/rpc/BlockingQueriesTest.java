@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -27,6 +28,7 @@ import registry.server.preparedquery.QueryEndpoint;
 import registry.server.raft.LocalConsensus;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
+import registry.server.state.Tx;
 import registry.server.txn.TxnEndpoint;
 
 class BlockingQueriesTest {
@@ -36,22 +38,46 @@ class BlockingQueriesTest {
 
     private final StateStore store = new StateStore(new StateWatches(BlockingQueries::wake));
 
+    private final LocalConsensus consensus =
+            new LocalConsensus(
+                    new Fsm(
+                            store,
+                            Clock.SYSTEM,
+                            () -> {},
+                            () -> {},
+                            line -> {},
+                            HeapMonitor.ofProcess()));
+
     @AutoClose private final BlockingQueries reads = reads((state, _) -> "x");
 
     private BlockingQueries reads(ReadPlan.Query query) {
+        return readsWithPlan(ReadPlan.of("test", query));
+    }
+
+    private BlockingQueries readsWithPlan(ReadPlan plan) {
         return new BlockingQueries(
-                store,
-                new LocalConsensus(
-                        new Fsm(
-                                store,
-                                Clock.SYSTEM,
-                                () -> {},
-                                () -> {},
-                                line -> {},
-                                HeapMonitor.ofProcess())),
-                request -> ReadPlan.of("test", query),
-                BlockingQueries.newCache(),
-                new OpenAccess());
+                store, consensus, _ -> plan, BlockingQueries.newCache(), new OpenAccess());
+    }
+
+    /** A follower can discard its state for a snapshot while an expensive read is queued. */
+    @Test
+    void rejectsStaleReadWhenStateIsDiscardedAfterItStarted() {
+        store.commit(new Tx(store.current(), 1, 0));
+        consensus.depose();
+        ServerRequest stale = ServerRequest.of(ROUTE).with(Consistency.STALE);
+        ReadPlan discarding =
+                ReadPlan.of(
+                        List.of(),
+                        state -> {
+                            store.discard();
+                            return state.index();
+                        },
+                        (state, _) -> state.index());
+
+        try (var follower = readsWithPlan(discarding)) {
+            assertThatThrownBy(() -> follower.read(stale)).hasMessage("No cluster leader");
+        }
+        assertThat(store.current().index()).isZero();
     }
 
     @Test
