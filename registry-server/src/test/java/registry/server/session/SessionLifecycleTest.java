@@ -78,7 +78,7 @@ class SessionLifecycleTest {
     }
 
     @Test
-    void newLeaderRestartsEveryTtl() {
+    void newLeaderRestartsEveryTtlOnce() {
         String id = create("'TTL':'10s'");
         test.nanos.addAndGet(Duration.ofSeconds(19).toNanos());
         test.put("advances the cluster time", "");
@@ -88,6 +88,8 @@ class SessionLifecycleTest {
         test.consensus.elect();
 
         await().until(() -> test.state().get(SessionTable.SESSIONS, id).deadline() == now + 20_000);
+        test.nanos.addAndGet(Duration.ofSeconds(20).toNanos());
+        await().until(() -> ids(test.state()).isEmpty());
     }
 
     @Test
