@@ -131,6 +131,21 @@ final class LockIT {
     }
 
     @Test
+    void crashedSemaphoreHolderLeavesNoContenderKey() throws Exception {
+        awaitExit(lock("-n=2", "li/crash", "kill -9 $PPID"));
+        String session =
+                Json.tree(agent.get("/v1/kv/li/crash/?recurse").body())
+                        .findValue("Session")
+                        .asText();
+
+        agent.send("PUT", "/v1/session/destroy/" + session, "");
+
+        assertThat(agent.get("/v1/kv/li/crash/?keys").text())
+                .contains("li/crash/.lock")
+                .doesNotContain(session);
+    }
+
+    @Test
     void terminatesChildWhenLockIsLost() throws Exception {
         Process holder =
                 lock(

@@ -70,17 +70,20 @@ final class LockSession implements AutoCloseable {
      *
      * @param retries how many times in a row a failed read is retried while monitoring a held lock.
      *     If the last retry also fails, the lock is considered lost.
-     * @param bindToNode whether the servers invalidate the session when its node fails. Pass true
-     *     only for an exclusive lock. A semaphore has no lock-delay, so another client could take
-     *     the slot as soon as the session is invalidated, while the child process is still running.
+     * @param isExclusive whether the session is for an exclusive lock. Only then do the servers
+     *     invalidate it when its node fails. A semaphore has no lock-delay, so another client could
+     *     take the slot as soon as the session is invalidated, while the child process is still
+     *     running.
      */
     static LockSession create(
-            AgentConnection agent, String name, long retries, boolean bindToNode) {
+            AgentConnection agent, String name, long retries, boolean isExclusive) {
         long startNanos = System.nanoTime();
         Map<String, Object> session =
                 new TreeMap<>(Map.of("Name", name, "TTL", TTL.toSeconds() + "s"));
-        if (!bindToNode) {
+        if (!isExclusive) {
             session.put("NodeChecks", List.of());
+            // No other client removes the contender key of a process that has crashed.
+            session.put("Behavior", Session.DELETE);
         }
         String errorPrefix = "Lock acquisition failed: failed to create session";
         Response response = agent.putJson(errorPrefix, "/v1/session/create", session);
