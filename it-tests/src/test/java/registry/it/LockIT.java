@@ -190,6 +190,38 @@ final class LockIT {
         await().until(() -> ProcessHandle.of(startedLate).isEmpty());
     }
 
+    /** Both events occur when a host shuts down and its agent leaves the cluster. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void keepsGracePeriodWhenSignalAndLockLossOverlap(boolean isSignalFirst) throws Exception {
+        String prefix = "li/overlap-" + isSignalFirst;
+        Process holder =
+                lock(
+                        prefix,
+                        """
+                        trap 'echo told >> %1$s; sleep 1; echo saved >> %1$s; exit' TERM
+                        sleep 300 &
+                        echo in >> %1$s
+                        wait
+                        """
+                                .formatted(trace()));
+        await().until(() -> Files.exists(trace()));
+        String destroy = "/v1/session/destroy/" + holderSession(prefix);
+
+        if (isSignalFirst) {
+            holder.destroy();
+            await().until(() -> Files.readAllLines(trace()).contains("told"));
+            agent.send("PUT", destroy, "");
+        } else {
+            agent.send("PUT", destroy, "");
+            await().until(() -> Files.readAllLines(trace()).contains("told"));
+            holder.destroy();
+        }
+
+        awaitExit(holder);
+        assertThat(Files.readAllLines(trace())).containsExactly("in", "told", "saved");
+    }
+
     /**
      * The child process must be terminated if the session cannot be renewed. The servers may
      * already have released the lock, for example if the agent is cut off from them.

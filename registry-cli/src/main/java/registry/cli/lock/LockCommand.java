@@ -6,6 +6,7 @@ import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -175,8 +176,7 @@ public final class LockCommand {
      * @return 2 if the child cannot be started or exits with a nonzero status, or 0 if the child
      *     succeeds or this method terminates it
      */
-    private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder)
-            throws InterruptedException {
+    private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder) {
         printVerbose("Starting handler");
         Process child;
         try {
@@ -235,7 +235,11 @@ public final class LockCommand {
         });
     }
 
-    private void terminate(Process child) throws InterruptedException {
+    /**
+     * Terminates the child and its descendants. Ignores interrupts, so that a second reason to stop
+     * does not shorten the grace period.
+     */
+    private void terminate(Process child) {
         printVerbose("Terminating child pid " + child.pid());
         List<ProcessHandle> processes = processTree(child.toHandle()).toList();
         processes.forEach(ProcessHandle::destroy);
@@ -244,8 +248,9 @@ public final class LockCommand {
                 processes.stream().map(ProcessHandle::onExit).toArray(CompletableFuture<?>[]::new);
         try {
             CompletableFuture.allOf(exits)
-                    .get(LockSession.KILL_GRACE_PERIOD.toMillis(), TimeUnit.MILLISECONDS);
-        } catch (ExecutionException | TimeoutException e) {
+                    .orTimeout(LockSession.KILL_GRACE_PERIOD.toMillis(), TimeUnit.MILLISECONDS)
+                    .join();
+        } catch (CompletionException e) {
             printVerbose("Child did not exit after grace period");
         } finally {
             // Include the processes that were started during the grace period.
@@ -254,7 +259,7 @@ public final class LockCommand {
                     .flatMap(LockCommand::processTree)
                     .forEach(ProcessHandle::destroyForcibly);
         }
-        child.waitFor();
+        child.onExit().join();
     }
 
     /**
