@@ -55,6 +55,7 @@ final class LockIT {
                                 ProcessBuilder.Redirect.appendTo(
                                         directory.resolve("said").toFile()));
         Launcher.removeConsulVariables(builder);
+        builder.environment().put("SHELL", "/bin/sh");
         Process process = builder.start();
         running.add(process);
         return process;
@@ -179,7 +180,8 @@ final class LockIT {
                         wait
                         """
                                 .formatted(trace(), pid));
-        Process holder = lock("li/grace", "sh %s; echo next >> %s".formatted(script, trace()));
+        Process holder =
+                lock("li/grace", "trap - TERM; sh %s; echo next >> %s".formatted(script, trace()));
         await().until(() -> Files.exists(trace()));
 
         agent.send("PUT", "/v1/session/destroy/" + holderSession("li/grace"), "");
@@ -190,21 +192,35 @@ final class LockIT {
         await().until(() -> ProcessHandle.of(startedLate).isEmpty());
     }
 
+    private String slowlyStoppingScript() {
+        return """
+        trap 'echo told >> %1$s; sleep 1; echo saved >> %1$s; exit' TERM
+        sleep 300 &
+        echo in >> %1$s
+        wait
+        """
+                .formatted(trace());
+    }
+
+    /** systemd and Ctrl-C signal every process, and the shell can react first. */
+    @Test
+    void holdsLockUntilProgramExitsWhenItsShellIsSignaled() throws Exception {
+        Path script = Files.writeString(directory.resolve("job.sh"), slowlyStoppingScript());
+        Process holder = lock("li/all", "sh %s; echo next >> %s".formatted(script, trace()));
+        await().until(() -> Files.exists(trace()));
+
+        holder.descendants().forEach(ProcessHandle::destroy);
+
+        assertThat(awaitExit(holder)).as(output()).isZero();
+        assertThat(Files.readAllLines(trace())).containsExactly("in", "told", "saved");
+    }
+
     /** Both events occur when a host shuts down and its agent leaves the cluster. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void keepsGracePeriodWhenSignalAndLockLossOverlap(boolean isSignalFirst) throws Exception {
         String prefix = "li/overlap-" + isSignalFirst;
-        Process holder =
-                lock(
-                        prefix,
-                        """
-                        trap 'echo told >> %1$s; sleep 1; echo saved >> %1$s; exit' TERM
-                        sleep 300 &
-                        echo in >> %1$s
-                        wait
-                        """
-                                .formatted(trace()));
+        Process holder = lock(prefix, slowlyStoppingScript());
         await().until(() -> Files.exists(trace()));
         String destroy = "/v1/session/destroy/" + holderSession(prefix);
 

@@ -30,6 +30,8 @@ public final class LockCommand {
     static final String LOCK = ".lock";
 
     private static final int CHILD_FAILED = 2;
+    private static final String EXIT_TRAPS =
+            "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM; ";
     private static final String LOCK_LOST_MESSAGE = "Lock lost, killing child";
     private static final String RENEWAL_OVERDUE_MESSAGE =
             ("The session was not renewed for %d s, so another client might acquire "
@@ -70,8 +72,7 @@ public final class LockCommand {
         String line = String.join(" ", args);
         String name = flags.get("name", "Consul lock for '%s' at '%s'".formatted(line, prefix));
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
-        ProcessBuilder child =
-                child(shell ? terminal.inShell(line) : args, flags.isOn("pass-stdin"));
+        ProcessBuilder child = child(shell ? inWaitingShell(line) : args, flags.isOn("pass-stdin"));
         printVerbose(
                 holders == 1
                         ? "Setting up lock at path: " + keyPrefix + LOCK
@@ -95,6 +96,19 @@ public final class LockCommand {
                 throw new CommandException("", status);
             }
         }
+    }
+
+    /**
+     * Returns the command line that runs a script in the user's shell. systemd and Ctrl-C signal
+     * all processes, and a shell without traps exits immediately. The lock would then be released
+     * while the shell's program is still shutting down. A POSIX shell runs a trap only after that
+     * program has exited.
+     */
+    private List<String> inWaitingShell(String script) {
+        List<String> commandLine = terminal.inShell(script);
+        return commandLine.getFirst().matches("(.*/)?(sh|bash|dash)")
+                ? terminal.inShell(EXIT_TRAPS + script)
+                : commandLine;
     }
 
     private static ProcessBuilder child(List<String> command, boolean passStdin) {
@@ -243,7 +257,8 @@ public final class LockCommand {
         printVerbose("Terminating child pid " + child.pid());
         List<ProcessHandle> processes = processTree(child.toHandle()).toList();
         processes.forEach(ProcessHandle::destroy);
-        // A shell exits immediately, while the program that it started may still be cleaning up.
+        // A script can exit immediately, while the program that it started may still be cleaning
+        // up.
         CompletableFuture<?>[] exits =
                 processes.stream().map(ProcessHandle::onExit).toArray(CompletableFuture<?>[]::new);
         try {
