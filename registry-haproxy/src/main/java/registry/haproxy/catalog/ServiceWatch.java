@@ -41,6 +41,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Pattern SELECTOR_PARAMETERS =
             Pattern.compile("(?<=[?&])(tag|node-meta|filter)=[^&]*&?");
 
+    private static final String READ_DENIED =
+            "the ACL token lacks read permission for the service or its nodes, or the agent could "
+                    + "not verify the token's permissions; grant service:read and node:read";
+
     private final List<RegistryClient> agents;
     private final ServiceConfig service;
     private final Duration wait;
@@ -200,16 +204,12 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             // the instances were deregistered or only stopped matching those parameters.
             unfiltered = HealthEntries.parse(client.get(unfilteredPath, REQUEST_TIMEOUT).body());
         }
-        if (health.instances().isEmpty()
-                && (response.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
+        boolean isEmpty = health.instances().isEmpty();
+        boolean isFiltered = response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
+        if (isEmpty
+                && ((isFiltered && desired.lastKnownInstances(service.key()).isEmpty())
                         || !canReadKnownInstances(client))) {
-            throw new IOException(
-                    "the ACL token lacks read permission for the service or its nodes, or the "
-                            + "agent could not verify the token's permissions; grant service:read and node:read");
-        }
-        if (failures > 0) {
-            log.info("service query recovered: service={} agent={}", service.key(), client.agent());
-            failures = 0;
+            throw new IOException(READ_DENIED);
         }
         if (service.addressing().hostnames()) {
             resolveAndPublish(new Response(entries, unfiltered, responseIndex));
@@ -217,6 +217,15 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             publish(
                     health.withUnselected(HealthResponse.of(unfiltered, service, Map.of())),
                     responseIndex);
+        }
+        if (isEmpty && isFiltered) {
+            // The response is valid for the known instances, so a former primary has been removed.
+            // Its replacement may be among the hidden ones.
+            throw new IOException(READ_DENIED);
+        }
+        if (failures > 0) {
+            log.info("service query recovered: service={} agent={}", service.key(), client.agent());
+            failures = 0;
         }
         return responseIndex;
     }

@@ -18,9 +18,12 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.client.RegistryClient;
 import registry.common.task.Clock;
 import registry.haproxy.config.ConfigReader;
@@ -142,6 +145,44 @@ class ServiceWatchTest {
     void doesNotBusyLoopOnResponseWithoutIndex() throws IOException {
         startWatch(Duration.ofSeconds(30), agent("none", "4"));
         awaitIndexes("0", "0", "4");
+    }
+
+    /** The tag moves from the known instance to one on a node that the token cannot read. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void filteredResponseRemovesInstanceOnlyIfTokenCanReadIt(boolean canRead) throws IOException {
+        String entries =
+                """
+                [{"Node":{"Node":"n"},"Service":{"ID":"db","Address":"10.0.0.1","Port":80}}]
+                """;
+        var hasMoved = new AtomicBoolean();
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    String uri = exchange.getRequestURI().toString();
+                    String text =
+                            uri.contains("tag=a") && hasMoved.getAndSet(true) ? "[]" : entries;
+                    byte[] body =
+                            (uri.endsWith("/authorize") ? "[{\"Allow\":" + canRead + "}]" : text)
+                                    .getBytes(StandardCharsets.UTF_8);
+                    exchange.getResponseHeaders().set("X-Consul-Index", "5");
+                    exchange.getResponseHeaders().set("X-Consul-Results-Filtered-By-ACLs", "true");
+                    exchange.sendResponseHeaders(200, body.length);
+                    exchange.getResponseBody().write(body);
+                    exchange.close();
+                });
+        server.start();
+        opened.add(() -> server.stop(0));
+
+        startWatch(
+                Duration.ofSeconds(30),
+                URI.create("http://127.0.0.1:" + server.getAddress().getPort()));
+
+        await().untilAsserted(() ->
+                assertThat(desired.view(service).error()).contains("lacks read permission"));
+        assertThat(desired.instances(service).orElseThrow()).hasSize(canRead ? 0 : 1);
     }
 
     @Test
