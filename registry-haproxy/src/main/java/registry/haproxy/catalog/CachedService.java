@@ -58,6 +58,9 @@ final class CachedService {
      */
     private static final long DATA_LOST_INDEX = -1;
 
+    /** The bits of the index that identify the datacenter in a response to {@code dc=any}. */
+    private static final long DATACENTER_MASK = 0x3f;
+
     /**
      * A fingerprint of the health query and the service settings that produced these instances.
      * This entry is not used for a service whose current configuration has a different fingerprint.
@@ -138,7 +141,8 @@ final class CachedService {
         skipped = response.skipped();
         unresolved = response.unresolved();
         // A lower index means that the registry was restored from a snapshot or replaced.
-        boolean indexWentBackward = Long.compareUnsigned(newIndex, index) < 0;
+        boolean indexWentBackward =
+                Long.compareUnsigned(newIndex, index) < 0 && !isOtherDatacenter(newIndex);
         index = indexWentBackward && response.instances().isEmpty() ? DATA_LOST_INDEX : newIndex;
         if (!response.instances().isEmpty()) {
             response.instances().forEach(instance -> recent.remove(instance.endpoint()));
@@ -161,6 +165,14 @@ final class CachedService {
                         || ((indexWentBackward || deregisteredSince != null)
                                 && !response.unselected().contains(endpoint)));
         return isFirst;
+    }
+
+    /** Returns whether an index is from another datacenter, and thus unrelated to the last one. */
+    private boolean isOtherDatacenter(long newIndex) {
+        return service != null
+                && "any".equals(service.selector().datacenter())
+                && index != DATA_LOST_INDEX
+                && (index & DATACENTER_MASK) != (newIndex & DATACENTER_MASK);
     }
 
     /**

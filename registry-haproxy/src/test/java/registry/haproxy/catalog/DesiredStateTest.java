@@ -277,6 +277,23 @@ class DesiredStateTest {
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
+    @Test
+    void lowerIndexOfAnotherDatacenterIsNotDataLoss() {
+        ServiceConfig any = service("datacenter: any");
+        DesiredState state = open();
+        state.applyResponse(any, passing(1), (500 << 6) | 1);
+        state.applyResponse(any, NONE, 7 << 6);
+        clock.advance(Duration.ofSeconds(3));
+        assertThat(state.instances(any)).contains(List.of());
+
+        // The local datacenter then loses its data.
+        state.applyResponse(any, passing(2), 9 << 6);
+        state.applyResponse(any, NONE, 1 << 6);
+        state.applyResponse(any, NONE, 2 << 6);
+        clock.advance(Duration.ofSeconds(3));
+        assertThat(state.instances(any)).contains(passing(2).instances());
+    }
+
     /**
      * Deregistered instances must be dropped even if most services lose their instances at the same
      * time, as happens when a node is drained. Other processes may reuse the ports of those
