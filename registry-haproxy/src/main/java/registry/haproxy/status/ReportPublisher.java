@@ -80,8 +80,8 @@ public final class ReportPublisher implements AutoCloseable {
 
     /**
      * The node name that is used in the report and in the report's KV key, or null if not yet
-     * known. The name comes from the first session that this publisher creates, so it is normally
-     * the name of the local node.
+     * known. It is always the node of the first agent, because a fallback agent's node may have a
+     * controller with the same data directory.
      */
     private @Nullable String node;
 
@@ -126,7 +126,8 @@ public final class ReportPublisher implements AutoCloseable {
 
     private boolean publish(long now) throws InterruptedException {
         List<String> errors = new ArrayList<>();
-        for (RegistryClient agent : agents.get()) {
+        List<RegistryClient> all = agents.get();
+        for (RegistryClient agent : node == null ? all.stream().limit(1).toList() : all) {
             try {
                 publish(agent, now);
                 loggedErrors = List.of();

@@ -28,6 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HaproxyReport;
 import registry.api.json.Json;
+import registry.common.client.RegistryClient;
 import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.haproxy.RecordingRuntimeApi;
@@ -398,6 +399,35 @@ class StatusBoardTest {
         public void close() {
             server.stop(0);
         }
+    }
+
+    @Test
+    void usesFallbackAgentOnlyAfterFirstAgentHasNamedTheReport() throws Exception {
+        ControllerConfig config = config(1);
+        String key = "/v1/kv/registry-haproxy/lb1" + config.dataDir();
+        var rounds = new AtomicInteger();
+        try (var local = new FakeRegistry();
+                var fallback = new FakeRegistry();
+                var down = client(1);
+                var up = client(local.server.getAddress().getPort());
+                var second = client(fallback.server.getAddress().getPort());
+                var publisher =
+                        new ReportPublisher(
+                                config.dataDir(),
+                                // The first agent responds only in the second round.
+                                () -> List.of(rounds.incrementAndGet() == 2 ? up : down, second),
+                                () -> fullReport(config, rounds.get(), List.of()),
+                                Clock.SYSTEM)) {
+            publisher.start();
+
+            await().until(() -> rounds.get() > 2 && fallback.values.containsKey(key));
+            assertThat(local.sessions).hasValue(1);
+            assertThat(fallback.sessions).hasValue(0);
+        }
+    }
+
+    private RegistryClient client(int port) {
+        return CatalogWatches.clients(config(port)).getFirst();
     }
 
     @Test
