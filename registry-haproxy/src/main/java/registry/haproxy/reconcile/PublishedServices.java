@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -278,20 +279,20 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Reorders the services if there are more than {@code MAX_SERVICES}, so that every controller
-     * publishes the same ones. Services with a match that is not yet {@code listed} are moved to
-     * the end and sorted from oldest to newest.
+     * Reorders the services so that every controller publishes the same ones. If there are more
+     * than {@code MAX_SERVICES}, those with a match that is not yet {@code listed} are moved to the
+     * end and sorted from oldest to newest. Otherwise, and for equal ages, lowercase names come
+     * first, so that {@code Shop} does not take the host name of {@code shop}.
      */
     private Map<String, List<String>> oldestFirst(
             ControllerConfig config, RegistryClient client, Map<String, List<String>> services)
             throws IOException, InterruptedException {
-        if (services.size() <= MAX_SERVICES) {
-            return services;
-        }
         Map<String, Long> createIndexes = new HashMap<>();
         for (Match match : matches(config, services)) {
             String name = match.service();
-            if (!isListed(match) && !createIndexes.containsKey(name)) {
+            if (services.size() > MAX_SERVICES
+                    && !isListed(match)
+                    && !createIndexes.containsKey(name)) {
                 byte[] body =
                         client.get(UrlQuery.path("/v1/catalog/service/", name), REQUEST_TIMEOUT)
                                 .body();
@@ -301,11 +302,11 @@ public final class PublishedServices implements Runnable {
             }
         }
         Map<String, List<String>> sorted = new LinkedHashMap<>();
-        services.entrySet().stream()
+        services.keySet().stream()
                 .sorted(
-                        Comparator.comparing(
-                                entry -> createIndexes.getOrDefault(entry.getKey(), 0L)))
-                .forEach(entry -> sorted.put(entry.getKey(), entry.getValue()));
+                        Comparator.comparing((String name) -> createIndexes.getOrDefault(name, 0L))
+                                .thenComparing(name -> !name.equals(name.toLowerCase(Locale.ROOT))))
+                .forEach(name -> sorted.put(name, services.getOrDefault(name, List.of())));
         return sorted;
     }
 

@@ -205,6 +205,39 @@ class PublishedServicesTest {
     }
 
     @Test
+    void newControllerGivesHostNameToLowercaseService() throws Exception {
+        HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        registry.createContext(
+                "/v1/catalog/services",
+                exchange -> {
+                    byte[] body =
+                            "{\"Shop\":[\"public\"],\"shop\":[\"public\"]}".getBytes(US_ASCII);
+                    exchange.sendResponseHeaders(200, body.length);
+                    exchange.getResponseBody().write(body);
+                    exchange.close();
+                });
+        registry.start();
+        try {
+            assertThat(PublishedServices.fetch(configFor(registry)).unpublishedServices())
+                    .containsExactly("Shop: host name is already used by web:public:NAME.org:shop");
+        } finally {
+            registry.stop(0);
+        }
+    }
+
+    private ControllerConfig configFor(HttpServer registry) {
+        return ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                """
+                agents: http://127.0.0.1:%d
+                data_dir: data
+                frontends: {web: {bind: "127.0.0.1:80"}}
+                publish: [{tag: public, frontend: web, host: "{name}.org"}]
+                """
+                        .formatted(registry.getAddress().getPort()));
+    }
+
+    @Test
     void publishesOldestServicesWhenOverLimit() throws Exception {
         HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         registry.createContext(
@@ -226,19 +259,8 @@ class PublishedServicesTest {
                     exchange.close();
                 });
         registry.start();
-        int port = registry.getAddress().getPort();
-        ControllerConfig baseConfig =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        """
-                        agents: http://127.0.0.1:%d
-                        data_dir: data
-                        frontends: {web: {bind: "127.0.0.1:80"}}
-                        publish: [{tag: public, frontend: web, host: "{name}.org"}]
-                        """
-                                .formatted(port));
         try {
-            assertThat(PublishedServices.fetch(baseConfig).unpublishedServices())
+            assertThat(PublishedServices.fetch(configFor(registry)).unpublishedServices())
                     .containsExactly(
                             "n7: the publish rule for the tag public has reached its limit of 1000 services");
         } finally {
