@@ -94,9 +94,13 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
      * auth method does not exist.
      */
     State state() {
-        apply(state.index() + 1, new SessionOp.ResetTtls(0));
-        apply(state.index() + 1, AclImporter.restartExpiry(Instant.now()));
-        apply(state.index(), AuthMethodImporter.deleteOrphanedRules());
+        // Use a single command, because a further one would bring each deadline STEP_MILLIS closer.
+        List<Op<?>> steps =
+                List.of(
+                        new SessionOp.ResetTtls(0),
+                        AclImporter.restartExpiry(Instant.now()),
+                        AuthMethodImporter.deleteOrphanedRules());
+        apply(state.index() + 1, AclImporter.all(steps));
         return state;
     }
 

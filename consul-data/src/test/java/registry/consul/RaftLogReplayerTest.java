@@ -22,10 +22,14 @@ import registry.server.acl.AclTables;
 import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogTable;
 import registry.server.kv.KvTable;
+import registry.server.session.SessionEndpoint;
+import registry.server.session.SessionTable;
 import registry.server.state.State;
 
 /** Tests commands that the recorded Raft logs do not contain. */
 class RaftLogReplayerTest {
+    private static final String FIRST_SESSION = "11111111-2222-3333-4444-555555555555";
+
     private final Map<String, Integer> skipped = new TreeMap<>();
     private final RaftLogReplayer replayer = new RaftLogReplayer(State.empty(), skipped);
     private long index;
@@ -59,6 +63,25 @@ class RaftLogReplayerTest {
         }
         assertThat(skipped).isEmpty();
         assertThat(imported).isEqualTo(expected);
+    }
+
+    /** A restore keeps the time between the state's time and each deadline. */
+    @Test
+    void leavesSessionsAndTokensTheirWholeRemainingTime() throws IOException {
+        replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1"));
+        var session = Map.of("ID", FIRST_SESSION, "Node", "n", "TTL", "10s");
+        replay(MessageType.SESSION, Map.of("Op", "create", "Session", session));
+        Instant expires = Instant.now().plusSeconds(3600);
+        byte[] time = AclImporter.encodeTime(expires.toString());
+        var token = Map.of("AccessorID", "a", "SecretID", "s", "ExpirationTime", time);
+        replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
+
+        State state = replayer.state();
+
+        assertThat(state.get(SessionTable.SESSIONS, FIRST_SESSION).deadline() - state.time())
+                .isEqualTo(10_000L * SessionEndpoint.GRACE_TTLS);
+        assertThat(AclTables.nextDeadline(state).orElseThrow() - state.time())
+                .isBetween(Instant.now().until(expires).toMillis(), 3_600_000L);
     }
 
     private static String timeAfter(String start, Random random) {
