@@ -14,17 +14,21 @@ import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
 import registry.api.CatalogDeregistration;
+import registry.api.CatalogRegistration;
 import registry.api.KvPair;
 import registry.api.KvWrite;
+import registry.api.Node;
 import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.api.Txn;
 import registry.server.catalog.CatalogOp;
+import registry.server.catalog.CatalogTable;
 import registry.server.fsm.Fsm;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
 import registry.server.preparedquery.QueryOp;
 import registry.server.session.SessionOp;
+import registry.server.session.SessionTable;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.Tx;
@@ -106,7 +110,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
 
     private @Nullable Op<?> op(int type, JsonNode request) throws IOException {
         return switch (MessageType.of(type)) {
-            case REGISTER -> new CatalogOp.Register(ConsulStructMapper.registration(request));
+            case REGISTER -> register(ConsulStructMapper.registration(request));
             case DEREGISTER ->
                     new CatalogOp.Deregister(
                             ConsulStructMapper.record(request, CatalogDeregistration.class));
@@ -134,6 +138,21 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                 MessageType.countSkipped(type, skipped);
                 yield null;
             }
+        };
+    }
+
+    /**
+     * Returns a registration that invalidates the sessions of a renamed node, as Consul does. Later
+     * commands may grant their locks to other sessions.
+     */
+    private static Op<?> register(CatalogRegistration registration) {
+        return tx -> {
+            Node before = CatalogTable.nodeById(tx, registration.id());
+            new CatalogOp.Register(registration).apply(tx);
+            if (before != null && CatalogTable.node(tx, before.node()) == null) {
+                SessionTable.invalidateForNode(tx, before.node());
+            }
+            return true;
         };
     }
 

@@ -162,7 +162,7 @@ class RaftLogReplayerTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void appliesCasAfterUnchangedWriteToLockedKey(boolean inTxn) throws IOException {
-        String session = "11111111-2222-3333-4444-555555555555";
+        String session = FIRST_SESSION;
         replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1"));
         replay(
                 MessageType.SESSION,
@@ -176,6 +176,37 @@ class RaftLogReplayerTest {
         KvPair pair = KvTable.get(replayer.state(), "k");
         assertThat(pair.value()).asString().isEqualTo("new");
         assertThat(pair.session()).isEqualTo(session);
+    }
+
+    @Test
+    void grantsLockAgainAfterHoldersNodeIsRenamed() throws IOException {
+        String second = "22222222-2222-3333-4444-555555555555";
+        replayLockByAgent("old", FIRST_SESSION);
+        replayAgent("old");
+        assertThat(KvTable.get(replayer.state(), "k").session()).isEqualTo(FIRST_SESSION);
+
+        replayLockByAgent("new", second);
+
+        State state = replayer.state();
+        assertThat(state.table(SessionTable.SESSIONS).rows()).containsOnlyKeys(second);
+        assertThat(KvTable.get(state, "k").session()).isEqualTo(second);
+    }
+
+    private void replayLockByAgent(String node, String session) throws IOException {
+        replayAgent(node);
+        replay(
+                MessageType.SESSION,
+                Map.of("Op", "create", "Session", Map.of("ID", session, "Node", node, "TTL", "")));
+        replayKv(false, "lock", Map.of("Key", "k", "Session", session));
+    }
+
+    /** Registers a name for an agent that always has the same node ID. */
+    private void replayAgent(String node) throws IOException {
+        String id = "aaaaaaaa-2222-3333-4444-555555555555";
+        var check = Map.of("Node", node, "CheckID", "serfHealth", "Status", "passing");
+        replay(
+                MessageType.REGISTER,
+                Map.of("ID", id, "Node", node, "Address", "10.0.0.1", "Check", check));
     }
 
     private void replayKv(boolean inTxn, String verb, Map<String, ?> entry) throws IOException {
