@@ -147,6 +147,11 @@ final class AclImporter {
         AclToken token = ConsulStructMapper.record(row, AclToken.class);
         ops.add(tx -> {
             AclTables.markBootstrapped(tx);
+            // A snapshot can contain a legacy token from before it received its AccessorID.
+            AclToken previous = AclTables.bySecret(tx, token.secretId());
+            if (previous != null && previous.accessorId().isEmpty()) {
+                tx.delete(AclTables.TOKENS, AclTables.key(previous));
+            }
             return AclTables.put(tx, token, 0);
         });
         return all(ops);

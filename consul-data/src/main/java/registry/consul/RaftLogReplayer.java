@@ -2,10 +2,12 @@ package registry.consul;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -46,6 +48,10 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private static final long STEP_MILLIS = 61_000;
 
     private final Map<String, Integer> skipped;
+
+    /** The index of the last command of the legacy ACL API for each secret. */
+    private final Map<String, Long> legacyWrites = new HashMap<>();
+
     private State state;
 
     RaftLogReplayer(State state, Map<String, Integer> skipped) {
@@ -64,7 +70,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                 return;
             }
             ForeignData.removeFromBatch(request, skipped);
-            Op<?> op = op(type, request);
+            removeStaleUpgrades(request);
+            Op<?> op = op(index, type, request);
             if (op != null) {
                 apply(index, op);
             }
@@ -77,6 +84,18 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             // map.
             throw new IOException(
                     "failed to parse command " + index + " of Consul's Raft log: " + e, e);
+        }
+    }
+
+    /**
+     * Removes the tokens that fail the check-and-set with which Consul's leader upgrades legacy
+     * tokens. They were updated or deleted after the leader had read them.
+     */
+    private void removeStaleUpgrades(JsonNode request) {
+        if (request.path("CAS").booleanValue() && request.path("Tokens") instanceof ArrayNode tokens) {
+            tokens.removeIf(token ->
+                    legacyWrites.getOrDefault(token.path("SecretID").asText(), 0L)
+                            > token.path("ModifyIndex").longValue());
         }
     }
 
@@ -108,7 +127,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         return state;
     }
 
-    private @Nullable Op<?> op(int type, JsonNode request) throws IOException {
+    private @Nullable Op<?> op(long index, int type, JsonNode request) throws IOException {
         return switch (MessageType.of(type)) {
             case REGISTER -> register(ConsulStructMapper.registration(request));
             case DEREGISTER ->
@@ -120,7 +139,10 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             case TXN -> txn(request);
             // Tombstone garbage collection does not need to be replayed.
             case TOMBSTONE -> null;
-            case ACL -> AclImporter.legacyCommand(state, request, skipped);
+            case ACL -> {
+                legacyWrites.put(request.path("ACL").path("ID").asText(), index);
+                yield AclImporter.legacyCommand(state, request, skipped);
+            }
             case ACL_BOOTSTRAP,
                     ACL_TOKEN,
                     ACL_TOKEN_DELETE,

@@ -124,6 +124,38 @@ class RaftLogReplayerTest {
         assertThat(narrowed.allows(Permission.write(Resource.KEY, "b"))).isTrue();
     }
 
+    @Test
+    void ignoresUpgradeOfLegacyTokenThatChangedMeanwhile() throws IOException {
+        for (String secret : List.of("kept", "updated", "revoked")) {
+            replayLegacy("set", secret, "");
+        }
+        replayLegacy("set", "updated", "");
+        replayLegacy("delete", "revoked", "");
+        replayUpgrade("id-kept", "kept", 1);
+        replayUpgrade("id-rejected", "updated", 2);
+        replayUpgrade("id-revoked", "revoked", 3);
+        replayUpgrade("id-updated", "updated", 4);
+
+        assertThat(AclTables.tokens(replayer.state()))
+                .extracting(AclToken::accessorId)
+                .containsExactly("id-kept", "id-updated");
+    }
+
+    @Test
+    void revokesLegacyTokenThatWasUpgradedAfterSnapshot() throws IOException {
+        var rowOfSnapshot = Map.of("AccessorID", "", "SecretID", "revoked", "Type", "client");
+        replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(rowOfSnapshot)));
+        replayUpgrade("id-revoked", "revoked", 1);
+        replayLegacy("delete", "revoked", "");
+
+        assertThat(AclTables.tokens(replayer.state())).isEmpty();
+    }
+
+    private void replayUpgrade(String id, String secret, long modifyIndex) throws IOException {
+        var token = Map.of("AccessorID", id, "SecretID", secret, "ModifyIndex", modifyIndex);
+        replay(MessageType.ACL_TOKEN, Map.of("CAS", true, "Tokens", List.of(token)));
+    }
+
     private void replayLegacy(String op, String secret, String rules) throws IOException {
         var token = Map.of("ID", secret, "Name", "app", "Type", "client", "Rules", rules);
         replay(MessageType.ACL, Map.of("Op", op, "ACL", token));
