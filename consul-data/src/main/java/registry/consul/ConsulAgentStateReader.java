@@ -7,13 +7,14 @@ import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthCheck;
@@ -51,26 +52,28 @@ public record ConsulAgentStateReader(
     public static ConsulAgentStateReader read(Path dataDir, Instant now) throws IOException {
         List<String> unreadable = new ArrayList<>();
         List<ObjectNode> services =
-                files(dataDir.resolve(SERVICES), unreadable, ConsulAgentStateReader::service);
+                files(dataDir.resolve(SERVICES), now, unreadable, (file, _) -> service(file));
         Map<String, String> statuses = new HashMap<>();
         files(
                 dataDir.resolve(CHECKS).resolve("state"),
+                now,
                 unreadable,
-                file -> {
-                    if (file.path("Expires").longValue() > now.getEpochSecond()) {
-                        statuses.put(text(file, "CheckID"), text(file, "Status"));
-                    }
+                (file, _) -> {
+                    boolean isExpired = file.path("Expires").longValue() <= now.getEpochSecond();
+                    statuses.put(text(file, "CheckID"), isExpired ? HealthCheck.CRITICAL : text(file, "Status"));
                     return null;
                 });
         List<ObjectNode> checks =
-                files(dataDir.resolve(CHECKS), unreadable, file -> check(file, statuses));
+                files(dataDir.resolve(CHECKS), now, unreadable, (file, age) -> check(file, age, statuses));
         return new ConsulAgentStateReader(services, checks, List.copyOf(unreadable));
     }
 
+    /** Reads a directory. {@code reader} receives the content and the age of each file. */
     private static List<ObjectNode> files(
             Path directory,
+            Instant now,
             List<String> unreadable,
-            Function<JsonNode, @Nullable ObjectNode> reader)
+            BiFunction<JsonNode, Duration, @Nullable ObjectNode> reader)
             throws IOException {
         List<ObjectNode> read = new ArrayList<>();
         if (!Files.isDirectory(directory)) {
@@ -84,9 +87,10 @@ public record ConsulAgentStateReader(
             for (Path file : files) {
                 try {
                     JsonNode json = Json.tree(Files.readAllBytes(file));
+                    Duration age = Files.getLastModifiedTime(file).toInstant().until(now);
                     // Skip definitions that came from configuration files, because the agent loads
                     // those files itself.
-                    ObjectNode body = isFromConfigFile(json) ? null : reader.apply(json);
+                    ObjectNode body = isFromConfigFile(json) ? null : reader.apply(json, age);
                     if (body != null) {
                         read.add(body);
                     }
@@ -132,9 +136,10 @@ public record ConsulAgentStateReader(
     /**
      * Converts a persisted check to a registration.
      *
-     * @param statuses the unexpired statuses of TTL checks, by check ID
+     * @param age the time since the check was registered
+     * @param statuses the current statuses of the TTL checks that have been updated, by check ID
      */
-    private static ObjectNode check(JsonNode file, Map<String, String> statuses) {
+    private static ObjectNode check(JsonNode file, Duration age, Map<String, String> statuses) {
         JsonNode check = file.path("Check");
         String id = text(check, "CheckID");
         if (id.isEmpty()) {
@@ -151,8 +156,12 @@ public record ConsulAgentStateReader(
         for (String name : List.of("Name", "Notes", "ServiceID")) {
             body.put(name, text(check, name));
         }
+        // The file has the status of the registration, even if the TTL expired long ago.
+        Duration ttl = Duration.ofNanos(body.path("TTL").longValue());
+        boolean isExpired = ttl.isPositive() && age.compareTo(ttl) >= 0;
+        String initialStatus = isExpired ? HealthCheck.CRITICAL : text(check, "Status");
         return body.put("ID", id)
-                .put("Status", statuses.getOrDefault(id, text(check, "Status")))
+                .put("Status", statuses.getOrDefault(id, initialStatus))
                 // Maintenance mode must not depend on the token of the operator who enabled it.
                 .put("Token", HealthCheck.isMaintenance(id) ? "" : text(file, "Token"));
     }

@@ -7,6 +7,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -118,6 +120,10 @@ final class ConsulDataIT {
     @Test
     void importsConsulDataDirectoryOnFirstStart() throws Exception {
         Path data = dataDir("plain");
+        // Keep the recorded check's TTL from expiring, which counts from its file's time.
+        Files.setLastModifiedTime(
+                data.resolve("checks/4bebaee11d2d6439206b1d5f623d71a3"),
+                FileTime.from(Instant.now().plusSeconds(3600)));
         byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
             assertThat(keys(agent)).isEqualTo(308);

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -33,6 +34,7 @@ class ConsulMigrationTest {
         Path file = dir.resolve(name);
         Files.createDirectories(file.getParent());
         Files.writeString(file, content);
+        Files.setLastModifiedTime(file, FileTime.from(NOW.minusSeconds(30)));
     }
 
     private ConsulMigration.Registrations read() throws IOException {
@@ -117,6 +119,26 @@ class ConsulMigrationTest {
                 .singleElement()
                 .asString()
                 .contains("OSService checks are not supported");
+    }
+
+    @Test
+    void keepsInitialStatusOfTtlCheckOnlyUntilItExpires() throws Exception {
+        String check = "{\"Check\":{\"CheckID\":\"%s\",\"Name\":\"c\",\"Status\":\"passing\"},\"ChkType\":{%s}}";
+        file("checks/1", check.formatted("expired", "\"TTL\":60000000000"));
+        file("checks/2", check.formatted("never-updated", "\"TTL\":20000000000"));
+        file("checks/4", check.formatted("new", "\"TTL\":60000000000"));
+        file("checks/3", check.formatted("tcp", "\"TCP\":\"x:1\",\"TTL\":0,\"Interval\":10000000000"));
+        file(
+                "checks/state/1",
+                "{\"CheckID\":\"expired\",\"Status\":\"passing\",\"Expires\":1799999999}");
+
+        assertThat(read().checks())
+                .extracting(CheckDefinition::id, CheckDefinition::status)
+                .containsExactlyInAnyOrder(
+                        tuple("expired", "critical"),
+                        tuple("never-updated", "critical"),
+                        tuple("new", "passing"),
+                        tuple("tcp", "passing"));
     }
 
     @Test
