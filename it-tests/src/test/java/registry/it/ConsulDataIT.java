@@ -160,15 +160,26 @@ final class ConsulDataIT {
     }
 
     @Test
-    void failsToStartWhenConsulStateIsUnreadable() throws Exception {
+    void failsToStartAndImportsNothingWhileConsulStateIsUnreadable() throws Exception {
         Path data = dataDir("plain");
+        byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
         Files.write(data.resolve("raft/raft.db"), new byte[8192]);
+        enableMaintenance(data, "_node_maintenance", "");
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).prepare()) {
             assertThat(Launcher.awaitExit(agent.spawn(), WAIT_TIMEOUT)).isEqualTo(1);
             assertThat(agent.log())
                     .contains("failed to import Consul state")
                     .contains("is not a BoltDB file")
                     .contains("to start without that state, move");
+
+            // The operator repairs Consul and ends the maintenance before the next attempt.
+            Files.write(data.resolve("raft/raft.db"), log);
+            Files.delete(data.resolve("checks/_node_maintenance"));
+            agent.restart();
+            assertThat(keys(agent)).isEqualTo(308);
+            assertThat(agent.get("/v1/agent/checks").text())
+                    .contains("service:web-1")
+                    .doesNotContain("_node_maintenance");
         }
     }
 

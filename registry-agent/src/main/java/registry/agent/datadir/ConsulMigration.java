@@ -141,18 +141,6 @@ public final class ConsulMigration {
             return;
         }
         log.info("found Consul data in data_dir, starting import: path={}", dataDir);
-        Registrations found =
-                registrations(
-                        ConsulAgentStateReader.read(dataDir, Instant.now()),
-                        config.checks().enableScripts());
-        store.importDefinitions(found.services(), found.checks());
-        log.info(
-                "imported registrations from Consul: services={} checks={}",
-                found.services().size(),
-                found.checks().size());
-        found.skipped()
-                .forEach(line ->
-                        log.warn("skipped Consul registration during import: reason=\"{}\"", line));
         if (ConsulState.isAt(dataDir)) {
             // Restrict access to the directory, because Consul's snapshots contain ACL tokens and
             // are world-readable.
@@ -165,6 +153,19 @@ public final class ConsulMigration {
                 logManualImportSteps(server != null);
             }
         }
+        // Store the registrations last. After a failed import, Consul may run again and remove some.
+        Registrations found =
+                registrations(
+                        ConsulAgentStateReader.read(dataDir, Instant.now()),
+                        config.checks().enableScripts());
+        store.importDefinitions(found.services(), found.checks());
+        log.info(
+                "imported registrations from Consul: services={} checks={}",
+                found.services().size(),
+                found.checks().size());
+        found.skipped()
+                .forEach(line ->
+                        log.warn("skipped Consul registration during import: reason=\"{}\"", line));
         Files.delete(markerFile);
     }
 
