@@ -167,6 +167,8 @@ public final class ConsulMigration {
                 .forEach(line ->
                         log.warn("skipped Consul registration during import: reason=\"{}\"", line));
         Files.delete(markerFile);
+        // If the marker survived a power failure, the next start would overwrite newer writes.
+        DurableFiles.syncDirectory(dataDir);
     }
 
     /**
