@@ -16,6 +16,7 @@ import java.util.function.Consumer;
 import org.apache.commons.io.function.IOBiConsumer;
 import registry.api.HealthCheck;
 import registry.server.acl.AclTables;
+import registry.server.acl.ReplicatedAclTable;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.fsm.Fsm;
@@ -133,6 +134,9 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         var indexes = state.indexes();
         for (String node : agents) {
             indexes = indexes.plus(IndexKeys.awaited(node), state.index());
+        }
+        if (!state.table(AclTables.TOKENS).rows().isEmpty()) {
+            indexes = indexes.plus(ReplicatedAclTable.IMPORTED, state.index());
         }
         int version = SnapshotArchive.VERSION;
         return new Imported(

@@ -26,6 +26,7 @@ import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.rpc.TokenContext;
 import registry.server.TestServer;
+import registry.server.acl.ReplicatedAclTable;
 import registry.server.config.AclConfig;
 
 /**
@@ -110,6 +111,7 @@ class ConsulStateTest {
                             ConsulFiles.restore(test, imported);
                             return true;
                         });
+                assertThat(test.state().index(ReplicatedAclTable.IMPORTED)).isPositive();
                 String management = "token=11111111-2222-4333-8444-555555555555";
                 for (var request :
                         Map.of(

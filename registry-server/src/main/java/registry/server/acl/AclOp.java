@@ -234,6 +234,7 @@ public sealed interface AclOp<T> extends Op<T> {
             implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
+            ReplicatedAclTable.adoptImported(tx, cluster);
             gone.forEach(key -> ReplicatedAclTable.remove(tx, key));
             for (AclPolicy each : policies) {
                 AclTables.put(tx, AclTables.POLICIES, each);

@@ -47,6 +47,12 @@ public final class ReplicatedAclTable {
             TableDef.of("acl-copies", Copied.class, Copied::key, List.of())
                     .restoredBy((row, here, into) -> row);
 
+    /**
+     * The key of the index at which the ACLs were imported from Consul. It contains a slash, so
+     * that restoring another snapshot removes it.
+     */
+    public static final String IMPORTED = "imported/acl";
+
     private ReplicatedAclTable() {}
 
     private static String key(TableDef<?> table, String id) {
@@ -89,6 +95,50 @@ public final class ReplicatedAclTable {
     static void recordReplica(Tx tx, TableDef<?> table, String id, String source, String cluster) {
         String stored = Objects.requireNonNull(hash(tx.get(table, id)));
         tx.put(REPLICAS, new Copied(key(table, id), source, stored, cluster));
+    }
+
+    /**
+     * Marks the objects that Consul had replicated from {@code cluster} as replicas, so that they
+     * follow its updates and deletions. Consul does not record which objects those are, but all
+     * global objects of its secondary datacenters come from the primary.
+     */
+    static void adoptImported(Tx tx, String cluster) {
+        if (hasImportedReplicas(tx, cluster)) {
+            adoptAll(tx, cluster);
+        }
+        // Decide only once, because replication can replace the anonymous token.
+        tx.drop(IMPORTED);
+    }
+
+    private static void adoptAll(Tx tx, String cluster) {
+        for (AclPolicy policy : tx.table(AclTables.POLICIES).rows().values()) {
+            if (!policy.id().equals(AclTables.MANAGEMENT) && !policy.id().equals(AclTables.READ_ONLY.id())) {
+                adopt(tx, AclTables.POLICIES, policy.id(), policy, cluster);
+            }
+        }
+        for (AclRole role : tx.table(AclTables.ROLES).rows().values()) {
+            adopt(tx, AclTables.ROLES, role.id(), role, cluster);
+        }
+        for (AclToken token : AclTables.tokens(tx)) {
+            if (!token.local()) {
+                adopt(tx, AclTables.TOKENS, AclTables.key(token), token, cluster);
+            }
+        }
+    }
+
+    private static void adopt(
+            Tx tx, TableDef<?> table, String id, AclObject<?> object, String cluster) {
+        if (object.modifyIndex() <= tx.index(IMPORTED)) {
+            recordReplica(tx, table, id, object.hash(), cluster);
+        }
+    }
+
+    /**
+     * Returns whether the ACLs were imported from a Consul datacenter that replicated the tokens of
+     * {@code cluster}. Such a datacenter has that cluster's anonymous token.
+     */
+    private static boolean hasImportedReplicas(StateView state, String cluster) {
+        return state.index(IMPORTED) != 0 && AclTables.anonymous(state).createTime().equals(cluster);
     }
 
     /**
@@ -228,6 +278,10 @@ public final class ReplicatedAclTable {
          * tokens, so that no object is stored before those that it links to.
          */
         AclOp.@Nullable Copy nextCommand() {
+            if (hasImportedReplicas(local, remote.cluster())) {
+                // The objects can be compared only after a command has adopted them.
+                return new AclOp.Copy(remote.cluster(), List.of(), List.of(), List.of(), List.of());
+            }
             List<String> gone =
                     local.table(REPLICAS).rows().keySet().stream()
                             .filter(key -> !remoteKeys.contains(key))
