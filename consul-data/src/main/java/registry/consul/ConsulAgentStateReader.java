@@ -60,11 +60,17 @@ public record ConsulAgentStateReader(
                 unreadable,
                 (file, _) -> {
                     boolean isExpired = file.path("Expires").longValue() <= now.getEpochSecond();
-                    statuses.put(text(file, "CheckID"), isExpired ? HealthCheck.CRITICAL : text(file, "Status"));
+                    statuses.put(
+                            text(file, "CheckID"),
+                            isExpired ? HealthCheck.CRITICAL : text(file, "Status"));
                     return null;
                 });
         List<ObjectNode> checks =
-                files(dataDir.resolve(CHECKS), now, unreadable, (file, age) -> check(file, age, statuses));
+                files(
+                        dataDir.resolve(CHECKS),
+                        now,
+                        unreadable,
+                        (file, age) -> check(file, age, statuses));
         return new ConsulAgentStateReader(services, checks, List.copyOf(unreadable));
     }
 

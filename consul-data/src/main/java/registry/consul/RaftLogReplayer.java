@@ -92,7 +92,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
      * tokens. They were updated or deleted after the leader had read them.
      */
     private void removeStaleUpgrades(JsonNode request) {
-        if (request.path("CAS").booleanValue() && request.path("Tokens") instanceof ArrayNode tokens) {
+        if (request.path("CAS").booleanValue()
+                && request.path("Tokens") instanceof ArrayNode tokens) {
             tokens.removeIf(token ->
                     legacyWrites.getOrDefault(token.path("SecretID").asText(), 0L)
                             > token.path("ModifyIndex").longValue());

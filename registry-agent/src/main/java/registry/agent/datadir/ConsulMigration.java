@@ -153,7 +153,8 @@ public final class ConsulMigration {
                 logManualImportSteps(server != null);
             }
         }
-        // Store the registrations last. After a failed import, Consul may run again and remove some.
+        // Store the registrations last. After a failed import, Consul may run again and remove
+        // some.
         Registrations found =
                 registrations(
                         ConsulAgentStateReader.read(dataDir, Instant.now()),

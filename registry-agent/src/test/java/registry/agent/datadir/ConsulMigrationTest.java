@@ -123,11 +123,14 @@ class ConsulMigrationTest {
 
     @Test
     void keepsInitialStatusOfTtlCheckOnlyUntilItExpires() throws Exception {
-        String check = "{\"Check\":{\"CheckID\":\"%s\",\"Name\":\"c\",\"Status\":\"passing\"},\"ChkType\":{%s}}";
+        String check =
+                "{\"Check\":{\"CheckID\":\"%s\",\"Name\":\"c\",\"Status\":\"passing\"},\"ChkType\":{%s}}";
         file("checks/1", check.formatted("expired", "\"TTL\":60000000000"));
         file("checks/2", check.formatted("never-updated", "\"TTL\":20000000000"));
         file("checks/4", check.formatted("new", "\"TTL\":60000000000"));
-        file("checks/3", check.formatted("tcp", "\"TCP\":\"x:1\",\"TTL\":0,\"Interval\":10000000000"));
+        file(
+                "checks/3",
+                check.formatted("tcp", "\"TCP\":\"x:1\",\"TTL\":0,\"Interval\":10000000000"));
         file(
                 "checks/state/1",
                 "{\"CheckID\":\"expired\",\"Status\":\"passing\",\"Expires\":1799999999}");

@@ -112,7 +112,8 @@ public final class ReplicatedAclTable {
 
     private static void adoptAll(Tx tx, String cluster) {
         for (AclPolicy policy : tx.table(AclTables.POLICIES).rows().values()) {
-            if (!policy.id().equals(AclTables.MANAGEMENT) && !policy.id().equals(AclTables.READ_ONLY.id())) {
+            if (!policy.id().equals(AclTables.MANAGEMENT)
+                    && !policy.id().equals(AclTables.READ_ONLY.id())) {
                 adopt(tx, AclTables.POLICIES, policy.id(), policy, cluster);
             }
         }
@@ -138,7 +139,8 @@ public final class ReplicatedAclTable {
      * {@code cluster}. Such a datacenter has that cluster's anonymous token.
      */
     private static boolean hasImportedReplicas(StateView state, String cluster) {
-        return state.index(IMPORTED) != 0 && AclTables.anonymous(state).createTime().equals(cluster);
+        return state.index(IMPORTED) != 0
+                && AclTables.anonymous(state).createTime().equals(cluster);
     }
 
     /**

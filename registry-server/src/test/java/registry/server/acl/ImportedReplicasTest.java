@@ -31,7 +31,8 @@ final class ImportedReplicasTest {
                         State.empty(),
                         new AclOp.Initialize("2020-01-01T00:00:00Z", null),
                         putPolicy("write"),
-                        new AclOp.PutRole(new AclRole("r", "r", "", AclGrants.NONE, "", 0, 0), true),
+                        new AclOp.PutRole(
+                                new AclRole("r", "r", "", AclGrants.NONE, "", 0, 0), true),
                         createToken("kept", false),
                         createToken("revoked", false));
         primary =
@@ -102,6 +103,7 @@ final class ImportedReplicasTest {
 
     private static Op<?> createToken(String id, boolean isLocal) {
         return new AclOp.CreateToken(
-                new AclToken(id, id, "", List.of(), AclGrants.NONE, isLocal, "", "", "", "", 0, 0), 0);
+                new AclToken(id, id, "", List.of(), AclGrants.NONE, isLocal, "", "", "", "", 0, 0),
+                0);
     }
 }
