@@ -50,6 +50,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         private @Nullable URI api;
         private @Nullable String token;
         private int[] ports = {};
+        private int httpsPort = -1;
 
         private Builder() {
             config.put("node_name", "n1");
@@ -150,6 +151,12 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
             return this;
         }
 
+        /** Enables HTTPS on a port. */
+        public Builder httpsPort(int port) {
+            httpsPort = port;
+            return this;
+        }
+
         /**
          * Writes the agent's configuration file and returns the agent without starting its process.
          */
@@ -180,7 +187,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
             process = new LoggedProcess(directory.resolve("agent.log"));
             int[] ports = setup.ports.length == 5 ? setup.ports : Ports.free(5);
             setup.config.putIfAbsent("data_dir", dataDir.toString());
-            setup.config.putIfAbsent("ports", portKeys(ports));
+            setup.config.putIfAbsent("ports", portKeys(ports, setup.httpsPort));
             Files.writeString(
                     configFile,
                     JSON.writerWithDefaultPrettyPrinter().writeValueAsString(setup.config));
@@ -433,14 +440,14 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         deleteRecursively(directory);
     }
 
-    private static Map<String, Integer> portKeys(int[] ports) {
+    private static Map<String, Integer> portKeys(int[] ports, int https) {
         return Map.of(
                 "http", ports[0],
                 "dns", ports[1],
                 "serf_lan", ports[2],
                 "server", ports[3],
                 "serf_wan", ports[4],
-                "https", -1,
+                "https", https,
                 "grpc", -1);
     }
 

@@ -170,15 +170,7 @@ final class GeneratedRequestsIT {
     private static void start(AgentProcess.Builder setup, int[] ports, Certificates certificates) {
         Path socket = directory.resolve("s" + targets.size());
         setup.ports(ports[0], ports[1], ports[2], ports[3], ports[4])
-                .with(
-                        "ports",
-                        Map.of(
-                                "http", ports[0],
-                                "dns", ports[1],
-                                "serf_lan", ports[2],
-                                "server", ports[3],
-                                "serf_wan", ports[4],
-                                "https", ports[5]))
+                .httpsPort(ports[5])
                 .with("addresses", Map.of("http", "127.0.0.1 unix://" + socket))
                 .with("cert_file", certificates.agent().toString())
                 .with("key_file", certificates.agentKey().toString())

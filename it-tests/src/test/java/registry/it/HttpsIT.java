@@ -12,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +30,7 @@ final class HttpsIT {
     @Test
     void commandsAndWatchesWorkWithoutPlainHttp(@TempDir Path directory) throws Exception {
         Certificates certificates = Certificates.in(directory);
-        int[] ports = Ports.free(6);
+        int port = Ports.free(1)[0];
         Path socket = directory.resolve("s");
         Path watched = directory.resolve("watched");
         var setup =
@@ -46,7 +45,7 @@ final class HttpsIT {
                                         "name",
                                         "own-api",
                                         "http",
-                                        "https://127.0.0.1:" + ports[5] + "/v1/status/leader",
+                                        "https://127.0.0.1:" + port + "/v1/status/leader",
                                         "interval",
                                         "1s"))
                         .with("addresses", Map.of("http", "unix://" + socket))
@@ -60,7 +59,7 @@ final class HttpsIT {
                                                 "a",
                                                 "args",
                                                 List.of("sh", "-c", "cat >> " + watched))))
-                        .with("ports", portKeys(ports));
+                        .httpsPort(port);
         try (AgentProcess agent = setup.prepare();
                 var local = new RegistryClient(RegistryClient.socket(socket), null)) {
             agent.spawn();
@@ -69,7 +68,7 @@ final class HttpsIT {
                             local.get("/v1/status/leader", Duration.ofSeconds(10)).text().length()
                                     > 2);
             Map<String, String> secure = new HashMap<>(certificates.variables());
-            secure.put("CONSUL_HTTP_ADDR", "https://127.0.0.1:" + ports[5]);
+            secure.put("CONSUL_HTTP_ADDR", "https://127.0.0.1:" + port);
             assertThat(registry(secure, "kv", "put", "a", "one").all())
                     .isEqualTo("Success! Data written to: a\n");
             await().until(() ->
@@ -98,7 +97,7 @@ final class HttpsIT {
                             "name",
                             "after-reload",
                             "http",
-                            "https://127.0.0.1:" + ports[5] + "/v1/status/leader",
+                            "https://127.0.0.1:" + port + "/v1/status/leader",
                             "interval",
                             "1s"));
             Files.writeString(certificates.ca(), Files.readString(certificates.cli()));
@@ -118,20 +117,17 @@ final class HttpsIT {
                         directory.resolve("java.security"),
                         "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^18, ChaCha20-Poly1305 KeyUpdate 2^18");
         Certificates certificates = Certificates.in(directory);
-        int[] ports = Ports.free(6);
+        int port = Ports.free(1)[0];
         var setup =
                 certificates
                         .addTo(AgentProcess.agent())
                         .with("verify_incoming_https", false)
-                        .ports(Arrays.copyOf(ports, 5))
-                        .with("ports", portKeys(ports))
+                        .httpsPort(port)
                         .environment(
                                 "REGISTRY_JAVA_OPTS", "-Djava.security.properties=" + security);
         var ca = new TlsFile("ca", certificates.ca());
         SSLContext tls = new TlsFiles(ca, null, null).load(TlsFiles.Trust.CA).context();
-        var key =
-                HttpRequest.newBuilder(
-                        URI.create("https://127.0.0.1:" + ports[5] + "/v1/kv/a?raw"));
+        var key = HttpRequest.newBuilder(URI.create("https://127.0.0.1:" + port + "/v1/kv/a?raw"));
         String value = "x".repeat(100_000);
         HttpRequest upload = key.copy().PUT(BodyPublishers.ofString(value)).build();
         try (AgentProcess _ = setup.start()) {
@@ -147,16 +143,6 @@ final class HttpsIT {
                 }
             }
         }
-    }
-
-    private static Map<String, Integer> portKeys(int[] ports) {
-        return Map.of(
-                "http", ports[0],
-                "dns", ports[1],
-                "serf_lan", ports[2],
-                "server", ports[3],
-                "serf_wan", ports[4],
-                "https", ports[5]);
     }
 
     private static Launcher.Result registry(Map<String, String> variables, String... args) {
