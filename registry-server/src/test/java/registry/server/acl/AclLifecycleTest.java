@@ -1,6 +1,7 @@
 package registry.server.acl;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Collections.nCopies;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -113,7 +114,9 @@ class AclLifecycleTest {
                     PUT token                | {'ExpirationTTL':'24h1s'}                    | more than 24h0m0s
                     PUT token                | {'AccessorID':'$token'}                      | AccessorID is already in use
                     PUT token                | {'SecretID':'$secret'}                       | SecretID is already in use
-                    PUT token                | {'Policies':[{'Name':'none'}]}               | No such ACL policy
+                    PUT token                | {'Policies':[{'Name':'none'}]}               | No such ACL policy with name "none"
+                    PUT token                | {'Roles':[{'ID':'$unknown'}]}                | No such ACL role with ID "11111111-
+                    PUT token                | {'AccessorID':'short'}                       | Failed acl token lookup
                     PUT token/$token         | {'AccessorID':'$unknown'}                    | do not match
                     PUT token/$token         | {'SecretID':'$unknown'}                      | SecretID is not permitted
                     PUT token/$token         | {'Local':true}                               | cannot toggle local mode
@@ -129,6 +132,7 @@ class AclLifecycleTest {
                     PUT policy/$unknown      | {'Name':'new'}                               | cannot find policy
                     PUT policy               | {'Name':'p'}                                 | already exists
                     PUT policy               | {'Name':'a b'}                               | invalid Name
+                    PUT policy/$policy       | {'Name':'p','Rules':'key {'}                 | Failed to parse
                     PUT policy/$management   | {'Name':'m','Rules':'$rules'}                | Changing the Rules
                     DELETE policy/$management | {}                                          | not permitted
                     """)
@@ -136,6 +140,55 @@ class AclLifecycleTest {
         ids.put("$secret", secret);
 
         assertThatThrownBy(() -> send(request, body)).hasMessageContaining(error);
+    }
+
+    /** A response includes the names of linked objects, so their changes must end its query. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            textBlock =
+                    """
+                    PUT policy/$policy    | {'Name':'p'}   | policies
+                    PUT policy/$policy    | {'Name':'new'} | policies roles tokens
+                    DELETE policy/$policy | {}             | policies roles tokens
+                    PUT role/$role        | {'Name':'r'}   | roles
+                    PUT role/$role        | {'Name':'new'} | roles tokens
+                    DELETE role/$role     | {}             | roles tokens
+                    DELETE token/$token   | {}             | tokens
+                    """)
+    void changeAdvancesTheIndexesOfTheAffectedLists(String request, String body, String lists) {
+        long before = test.state().index();
+
+        send(request, body);
+
+        assertThat(List.of("policies", "roles", "tokens"))
+                .filteredOn(list -> test.state().index("acl-" + list) > before)
+                .containsExactly(lists.split(" "));
+    }
+
+    @Test
+    void acceptsTheLongestLifetime() {
+        assertThat(send("PUT token", "{'ExpirationTTL':'24h'}").has("ExpirationTime")).isTrue();
+    }
+
+    @Test
+    void listsEveryTemplatedPolicyWithItsRequiredVariables() {
+        JsonNode templates = send("GET templated-policies", "{}");
+
+        assertThat(templates.has("builtin/dns")).isTrue();
+        assertThat(templates.at("/builtin~1service/Schema").asText()).endsWith("[\"Name\"]}");
+        assertThat(templates.at("/builtin~1registry-haproxy/Schema").asText()).endsWith("[]}");
+    }
+
+    @Test
+    void authorizesAtMost64PermissionsAtOnce() {
+        String route = "POST /v1/internal/acl/authorize";
+        var permission = Map.of("Resource", "key", "Segment", "k", "Access", "read");
+
+        assertThat(test.write(route, "", nCopies(64, permission))).hasSize(64);
+        assertThatThrownBy(() -> test.write(route, "", nCopies(65, permission)))
+                .hasMessageContaining("more than 64");
     }
 
     @Test

@@ -12,6 +12,7 @@ import registry.api.AclGrants.Link;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
+import registry.server.fsm.Fsm;
 import registry.server.state.State;
 import registry.server.state.Tx;
 
@@ -82,5 +83,36 @@ final class AclOpTest {
         assertThat(new ReplicatedAclTable.Difference(State.empty(), source).nextCommand().tokens())
                 .extracting(AclOp.CreateToken::lifetimeMillis)
                 .containsExactly(90_000L);
+    }
+
+    /** Concurrent requests both pass the leader's check, so only the command can reject one. */
+    @Test
+    void bootstrapAndEachResetIndexWorkOnlyOnce() {
+        State bootstrapped = bootstrap(State.empty(), "first", 0);
+        assertThat(bootstrap(bootstrapped, "second", 0)).isSameAs(bootstrapped);
+
+        State reset = bootstrap(bootstrapped, "second", bootstrapped.index());
+        assertThat(AclTables.bySecret(reset, "second")).isNotNull();
+        assertThat(bootstrap(reset, "third", bootstrapped.index())).isSameAs(reset);
+    }
+
+    @Test
+    void nodeKeepsItsFirstToken() {
+        State state = State.empty();
+        for (String digest : List.of("first", "second")) {
+            state = after(state, new AclOp.BindNode(new NodeToken("n1", digest)));
+        }
+
+        assertThat(AclTables.boundTo(state, "n1")).isEqualTo("first");
+    }
+
+    private static State bootstrap(State state, String secret, long resetIndex) {
+        AclToken token = AclTables.newToken(secret, secret, "", AclGrants.NONE, "now");
+        return after(state, new AclOp.Bootstrap(token, resetIndex));
+    }
+
+    /** Returns the state after a command, or the same state if the command is rejected. */
+    private static State after(State state, AclOp<?> op) {
+        return Fsm.after(state, state.index() + 1, 0, op);
     }
 }

@@ -12,6 +12,7 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
 import registry.server.fsm.Fsm;
 import registry.server.state.Op;
@@ -91,6 +92,33 @@ final class ReplicatedAclTableTest {
             }
         }
         assertThat(AclReplicationPayload.of(secondary, "").digest()).isEqualTo(payload.digest());
+    }
+
+    @Test
+    void anonymousTokenIsReplicatedUnlessTheSecondaryHasGivenItPermissions() {
+        primary = after(primary, new AclOp.Initialize("first", null));
+        secondary = after(secondary, new AclOp.Initialize("second", null));
+        State unmodified = secondary;
+        assertThat(replicate()).isEmpty();
+
+        var identity = new AclGrants.NodeIdentity("n1", "dc2");
+        var grants = new AclGrants(List.of(), List.of(), List.of(identity), List.of());
+        AclToken modified = AclTables.newToken(Authorizer.ANONYMOUS, "", "", grants, "");
+        secondary = after(unmodified, new AclOp.UpdateToken(modified));
+
+        assertThat(replicate()).singleElement().asString().contains(Authorizer.ANONYMOUS);
+        assertThat(AclTables.anonymous(secondary).grants()).isEqualTo(grants);
+    }
+
+    @Test
+    void recognizesARebuiltPrimary() {
+        primary = after(primary, new AclOp.Initialize("first", null));
+        assertThat(ReplicatedAclTable.isDifferentCluster(secondary, "first")).isFalse();
+
+        replicate();
+
+        assertThat(ReplicatedAclTable.isDifferentCluster(secondary, "first")).isFalse();
+        assertThat(ReplicatedAclTable.isDifferentCluster(secondary, "rebuilt")).isTrue();
     }
 
     private List<String> replicate() {
