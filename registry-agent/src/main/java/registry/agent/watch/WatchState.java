@@ -132,7 +132,7 @@ final class WatchState {
 
     /**
      * Records that the current call has failed, so that a restart repeats it. The shutdown may have
-     * caused the failure, because systemd signals the handler together with the agent.
+     * caused the failure, because an init system can signal the handler together with the agent.
      */
     void markFailed() {
         hasCallFailed = true;
