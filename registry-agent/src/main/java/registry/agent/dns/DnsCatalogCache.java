@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.rpc.AgentCache;
 import registry.agent.rpc.DatacenterFailoverClient;
+import registry.api.AnyDatacenter;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
@@ -165,7 +166,7 @@ final class DnsCatalogCache {
     }
 
     DnsCatalogCache forDatacenter(String datacenter) {
-        boolean isAny = datacenter.equals(DatacenterFailoverClient.ANY_DATACENTER);
+        boolean isAny = datacenter.equals(AnyDatacenter.NAME);
         return datacenters.computeIfAbsent(
                 datacenter,
                 name -> new DnsCatalogCache(serverClient.in(name), config, mayBlock, this, isAny));

@@ -9,6 +9,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
+import registry.api.AnyDatacenter;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.common.limit.DecodingMemory;
@@ -22,28 +23,20 @@ import registry.server.health.HealthEndpoint;
  * A {@link ServerClient} decorator that implements {@code ?dc=any}. A query for the instances of a
  * service goes to the local datacenter if it has a passing instance, and otherwise fails over to
  * the nearest datacenter that has one. If no datacenter has one, the query stays local. Other reads
- * go to the local datacenter, and writes are rejected.
- *
- * <p>The low six bits of the returned index identify the datacenter, so that a failover always
- * changes the index.
+ * go to the local datacenter, and writes are rejected. {@link AnyDatacenter} describes the returned
+ * index.
  */
 public record DatacenterFailoverClient(ServerClient serverClient)
         implements ServerClient.Forwarding {
-    /** The datacenter name that requests failover. */
-    public static final String ANY_DATACENTER = "any";
-
-    private static final int DATACENTER_BITS = 6;
-    private static final int DATACENTER_MASK = (1 << DATACENTER_BITS) - 1;
-
     public static boolean isKnown(ServerClient servers, String datacenter) {
-        return datacenter.equals(ANY_DATACENTER) || servers.datacenters().contains(datacenter);
+        return datacenter.equals(AnyDatacenter.NAME) || servers.datacenters().contains(datacenter);
     }
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         // A real datacenter named "any" takes precedence.
-        if (!request.datacenter().equals(ANY_DATACENTER)
-                || datacenters().contains(ANY_DATACENTER)) {
+        if (!request.datacenter().equals(AnyDatacenter.NAME)
+                || datacenters().contains(AnyDatacenter.NAME)) {
             return serverClient.call(request);
         }
         if (request.isWrite()) {
@@ -57,12 +50,12 @@ public record DatacenterFailoverClient(ServerClient serverClient)
         ServerRequest probe = probe(query);
         Selection selection = select(probe, query.maxWait());
         if (query.minIndex() > 0
-                && (query.minIndex() & DATACENTER_MASK) == selection.target().code()) {
+                && AnyDatacenter.code(query.minIndex()) == selection.target().code()) {
             var reads = new ArrayList<Callable<ApiResponse>>(selection.elsewhere());
             // Wait with the probe. It has the same index as a catalog query, which a failing
             // check would not wake.
             ServerRequest next =
-                    probe.waiting(query.minIndex() >> DATACENTER_BITS, query.maxWait());
+                    probe.waiting(AnyDatacenter.raftIndex(query.minIndex()), query.maxWait());
             ServerClient selectedServers = selection.target().servers();
             reads.add(() -> selectedServers.call(next));
             awaitAny(reads);
@@ -76,14 +69,14 @@ public record DatacenterFailoverClient(ServerClient serverClient)
         if (selection.lost() != null && !hasUsableInstance(response)) {
             throw selection.lost();
         }
-        return response.withIndex(Math.max(1, response.index()) << DATACENTER_BITS | target.code());
+        return response.withIndex(
+                AnyDatacenter.index(Math.max(1, response.index()), target.code()));
     }
 
     /**
      * A datacenter to query.
      *
-     * @param code the number that identifies this datacenter, or 0 for the local one. The code is
-     *     stored in the low six bits of the index that is returned to the caller.
+     * @param code the {@linkplain AnyDatacenter#code code} of this datacenter
      */
     private record Target(ServerClient servers, int code) {}
 
@@ -97,9 +90,9 @@ public record DatacenterFailoverClient(ServerClient serverClient)
         List<String> sorted = names.stream().sorted().toList();
         var targets = new ArrayList<Target>();
         targets.add(new Target(serverClient, 0));
-        for (String name : names.subList(0, Math.min(DATACENTER_MASK, names.size()))) {
-            targets.add(
-                    new Target(serverClient.in(name), 1 + sorted.indexOf(name) % DATACENTER_MASK));
+        for (String name : names.subList(0, Math.min(AnyDatacenter.MAX_CODE, names.size()))) {
+            int code = 1 + sorted.indexOf(name) % AnyDatacenter.MAX_CODE;
+            targets.add(new Target(serverClient.in(name), code));
         }
         return targets;
     }
@@ -173,7 +166,7 @@ public record DatacenterFailoverClient(ServerClient serverClient)
      */
     private @Nullable ApiException discoveryError(ServerRequest probe) throws InterruptedException {
         try {
-            serverClient.in(ANY_DATACENTER).call(probe);
+            serverClient.in(AnyDatacenter.NAME).call(probe);
             return null;
         } catch (ApiException e) {
             return e.kind() == ApiException.Kind.UNREACHABLE ? e : null;

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import registry.api.AnyDatacenter;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
@@ -57,9 +58,6 @@ final class CachedService {
      * deregistration.
      */
     private static final long DATA_LOST_INDEX = -1;
-
-    /** The bits of the index that identify the datacenter in a response to {@code dc=any}. */
-    private static final long DATACENTER_MASK = 0x3f;
 
     /**
      * A fingerprint of the health query and the service settings that produced these instances.
@@ -170,9 +168,9 @@ final class CachedService {
     /** Returns whether an index is from another datacenter, and thus unrelated to the last one. */
     private boolean isOtherDatacenter(long newIndex) {
         return service != null
-                && "any".equals(service.selector().datacenter())
+                && AnyDatacenter.NAME.equals(service.selector().datacenter())
                 && index != DATA_LOST_INDEX
-                && (index & DATACENTER_MASK) != (newIndex & DATACENTER_MASK);
+                && AnyDatacenter.code(index) != AnyDatacenter.code(newIndex);
     }
 
     /**

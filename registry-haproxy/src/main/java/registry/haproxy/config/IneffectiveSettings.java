@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import registry.api.AnyDatacenter;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
@@ -286,7 +287,7 @@ final class IneffectiveSettings {
                 reject(service, "single_writer implies \"" + key + ": " + value + "\"", key);
             }
         });
-        if (service.text("datacenter").equals("any")) {
+        if (service.text("datacenter").equals(AnyDatacenter.NAME)) {
             document.addError(
                     service.child("datacenter").path(),
                     "single_writer cannot be used with \"any\", because two HAProxy instances might choose different writers; name a specific datacenter");
