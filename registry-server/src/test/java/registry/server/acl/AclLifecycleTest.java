@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
@@ -35,6 +37,7 @@ import registry.server.state.State;
  */
 class AclLifecycleTest {
     private static final String ROOT = "root";
+    private static final String AUTHORIZE = "POST /v1/internal/acl/authorize";
 
     @TempDir private Path dataDir;
     @AutoClose private TestServer test;
@@ -53,6 +56,7 @@ class AclLifecycleTest {
                 .pollInterval(Duration.ofMillis(5))
                 .until(() -> AclTables.bySecret(test.state(), ROOT) != null);
         ids.put("$management", AclTables.MANAGEMENT);
+        ids.put("$readOnly", AclTables.READ_ONLY.id());
         ids.put("$unknown", "11111111-2222-3333-4444-555555555555");
         ids.put("$rules", "key_prefix \\\"\\\" { policy = \\\"read\\\" }");
         ids.put("$policy", send("PUT policy", "{'Name':'p','Rules':'$rules'}").path("ID").asText());
@@ -134,6 +138,8 @@ class AclLifecycleTest {
                     PUT policy               | {'Name':'a b'}                               | invalid Name
                     PUT policy/$policy       | {'Name':'p','Rules':'key {'}                 | Failed to parse
                     PUT policy/$management   | {'Name':'m','Rules':'$rules'}                | Changing the Rules
+                    PUT policy/$readOnly     | {'Name':'m','Rules':'$rules'}                | Changing the Rules or Datacenters
+                    PUT bootstrap            | {}                                           | bootstrap no longer allowed
                     DELETE policy/$management | {}                                          | not permitted
                     """)
     void rejectsInvalidChange(String request, String body, String error) {
@@ -167,6 +173,23 @@ class AclLifecycleTest {
                 .containsExactly(lists.split(" "));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"token/$token", "role/$role", "policy/$policy"})
+    void deletionReturnsTrue(String path) {
+        assertThat(send("DELETE " + path, "{}").booleanValue()).isTrue();
+    }
+
+    @Test
+    void managementPolicyCanBeRenamedButNotLimitedToADatacenter() {
+        String rules = test.state().get(AclTables.POLICIES, AclTables.MANAGEMENT).rules();
+        String body = "{'Name':'admin','Rules':" + TextNode.valueOf(rules) + ",'Datacenters':[%s]}";
+
+        assertThat(send("PUT policy/$management", body.formatted("")).path("Name").asText())
+                .isEqualTo("admin");
+        assertThatThrownBy(() -> send("PUT policy/$management", body.formatted("'dc2'")))
+                .hasMessageContaining("Changing the Datacenters");
+    }
+
     @Test
     void acceptsTheLongestLifetime() {
         assertThat(send("PUT token", "{'ExpirationTTL':'24h'}").has("ExpirationTime")).isTrue();
@@ -181,13 +204,29 @@ class AclLifecycleTest {
         assertThat(templates.at("/builtin~1registry-haproxy/Schema").asText()).endsWith("[]}");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "key, read, true",
+        "key, write, false",
+        "key, deny, false",
+        "key, unknown, false",
+        "service, read, false",
+        "unknown, read, false"
+    })
+    void reportsWhetherTheCallerHasAPermission(String resource, String access, boolean allowed) {
+        var body = List.of(Map.of("Resource", resource, "Segment", "k", "Access", access));
+
+        JsonNode results = TokenContext.as(secret, () -> test.write(AUTHORIZE, "", body));
+
+        assertThat(results.at("/0/Allow")).hasToString(String.valueOf(allowed));
+    }
+
     @Test
     void authorizesAtMost64PermissionsAtOnce() {
-        String route = "POST /v1/internal/acl/authorize";
         var permission = Map.of("Resource", "key", "Segment", "k", "Access", "read");
 
-        assertThat(test.write(route, "", nCopies(64, permission))).hasSize(64);
-        assertThatThrownBy(() -> test.write(route, "", nCopies(65, permission)))
+        assertThat(test.write(AUTHORIZE, "", nCopies(64, permission))).hasSize(64);
+        assertThatThrownBy(() -> test.write(AUTHORIZE, "", nCopies(65, permission)))
                 .hasMessageContaining("more than 64");
     }
 
