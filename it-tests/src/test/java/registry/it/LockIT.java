@@ -152,13 +152,13 @@ final class LockIT {
                 lock(
                         "-verbose",
                         "li/lost",
-                        "trap 'echo told >> %1$s; exit 0' TERM; echo in >> %1$s; while true; do sleep 0.1; done"
+                        "trap 'echo signaled >> %1$s; exit 0' TERM; echo in >> %1$s; while true; do sleep 0.1; done"
                                 .formatted(trace()));
         await().until(() -> Files.exists(trace()));
         String session = holderSession("li/lost");
         agent.send("PUT", "/v1/session/destroy/" + session, "");
         assertThat(awaitExit(holder)).as(output()).isZero();
-        assertThat(Files.readAllLines(trace())).containsExactly("in", "told");
+        assertThat(Files.readAllLines(trace())).containsExactly("in", "signaled");
         assertThat(output()).contains("Lock lost, killing child", "Cleanup succeeded");
         assertNoKeysRemain("li/lost");
     }
@@ -194,7 +194,7 @@ final class LockIT {
 
     private String slowlyStoppingScript() {
         return """
-        trap 'echo told >> %1$s; sleep 1; echo saved >> %1$s; exit' TERM
+        trap 'echo signaled >> %1$s; sleep 1; echo saved >> %1$s; exit' TERM
         sleep 300 &
         echo in >> %1$s
         wait
@@ -212,7 +212,7 @@ final class LockIT {
         holder.descendants().forEach(ProcessHandle::destroy);
 
         assertThat(awaitExit(holder)).as(output()).isZero();
-        assertThat(Files.readAllLines(trace())).containsExactly("in", "told", "saved");
+        assertThat(Files.readAllLines(trace())).containsExactly("in", "signaled", "saved");
     }
 
     /** Both events occur when a host shuts down and its agent leaves the cluster. */
@@ -226,16 +226,16 @@ final class LockIT {
 
         if (isSignalFirst) {
             holder.destroy();
-            await().until(() -> Files.readAllLines(trace()).contains("told"));
+            await().until(() -> Files.readAllLines(trace()).contains("signaled"));
             agent.send("PUT", destroy, "");
         } else {
             agent.send("PUT", destroy, "");
-            await().until(() -> Files.readAllLines(trace()).contains("told"));
+            await().until(() -> Files.readAllLines(trace()).contains("signaled"));
             holder.destroy();
         }
 
         awaitExit(holder);
-        assertThat(Files.readAllLines(trace())).containsExactly("in", "told", "saved");
+        assertThat(Files.readAllLines(trace())).containsExactly("in", "signaled", "saved");
     }
 
     /**

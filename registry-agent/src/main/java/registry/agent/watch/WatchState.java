@@ -31,7 +31,7 @@ final class WatchState {
 
     /**
      * The fields that are ignored when a result is compared with the state of an earlier run. These
-     * indexes can change when a node registers again, even if its data is the same.
+     * indexes can change when a node registers again, even if its data is unchanged.
      */
     private static final Set<String> INDEX_FIELDS = Set.of("CreateIndex", "ModifyIndex");
 

@@ -280,8 +280,8 @@ public final class PublishedServices implements Runnable {
 
     /**
      * Reorders the services so that every controller publishes the same ones. If there are more
-     * than {@code MAX_SERVICES}, those with a match that is not yet {@code listed} are moved to the
-     * end and sorted from oldest to newest. Otherwise, and for equal ages, lowercase names come
+     * than {@code MAX_SERVICES}, services with a match that is not yet {@code listed} are moved to
+     * the end and sorted from oldest to newest. Otherwise, and for equal ages, lowercase names come
      * first, so that {@code Shop} does not take the host name of {@code shop}.
      */
     private Map<String, List<String>> oldestFirst(

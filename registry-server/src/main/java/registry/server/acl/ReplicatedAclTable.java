@@ -99,7 +99,7 @@ public final class ReplicatedAclTable {
 
     /**
      * Marks the objects that Consul had replicated from {@code cluster} as replicas, so that they
-     * follow its updates and deletions. Consul does not record which objects those are, but all
+     * follow its updates and deletions. Consul does not record which objects it replicated, but all
      * global objects of its secondary datacenters come from the primary.
      */
     static void adoptImported(Tx tx, String cluster) {
@@ -277,7 +277,7 @@ public final class ReplicatedAclTable {
         /**
          * Returns the next command to propose, or null if the replicas are up to date. A large
          * difference needs several commands. Deletions come first, followed by policies, roles and
-         * tokens, so that no object is stored before those that it links to.
+         * tokens, so that no object is stored before the objects that it links to.
          */
         AclOp.@Nullable Copy nextCommand() {
             if (hasImportedReplicas(local, remote.cluster())) {
