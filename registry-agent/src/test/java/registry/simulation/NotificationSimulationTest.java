@@ -3,6 +3,7 @@ package registry.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
@@ -60,6 +61,32 @@ class NotificationSimulationTest {
                     };
             assertThat(messages).as("seed %d: %s", seed, site.oracle.log).isBetween(2, maxMessages);
         }
+    }
+
+    /** The summary omits the backends of a drained host, and then shows their past failures. */
+    @Test
+    void doesNotRepeatPastFailuresAfterReboot() {
+        Random random = Random.from(new SplittableRandom(SEED));
+        var site = new Site(random);
+        Balancer rebooted = site.balancers.getLast();
+        Backend replica = rebooted.backend("replica");
+        for (Balancer balancer : site.balancers) {
+            balancer.backend("primary").requestsPerSecond = 5;
+            balancer.backend("replica").requestsPerSecond = balancer == rebooted ? 5 : 0;
+        }
+        List<App> apps = site.apps("db");
+        site.clock.after(Duration.ofSeconds(30), () -> apps.forEach(app -> app.errorRate = 1));
+        site.clock.after(Duration.ofSeconds(90), () -> replica.requestsPerSecond = 0.2);
+        site.clock.after(Duration.ofSeconds(90), () -> rebooted.host.isInMaintenance = true);
+        site.clock.after(Duration.ofSeconds(95), () -> rebooted.host.isOn = false);
+        site.clock.after(Duration.ofSeconds(180), () -> rebooted.host.isOn = true);
+        site.clock.after(Duration.ofSeconds(200), () -> rebooted.host.isInMaintenance = false);
+        site.clock.after(Duration.ofSeconds(240), () -> apps.forEach(app -> app.errorRate = 0));
+        site.clock.after(Duration.ofSeconds(240), () -> replica.requestsPerSecond = 5);
+
+        runUntilIdle(site, new Operations(site, random), Duration.ofMinutes(5));
+
+        assertThat(site.oracle.log).filteredOn(line -> line.contains("[DOWN] db")).hasSize(1);
     }
 
     @Test

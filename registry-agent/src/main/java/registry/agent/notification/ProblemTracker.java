@@ -225,9 +225,12 @@ public final class ProblemTracker {
                     .forEach(incident.symptoms()::add);
         }
         current.stream()
-                .filter(each ->
-                        each.timing() == Timing.PAST
-                                && incident.symptoms().contains(each.withTiming(Timing.CONTINUOUS)))
+                .filter(each -> each.timing() == Timing.PAST)
+                .filter(each -> {
+                    Symptom original = each.withTiming(Timing.CONTINUOUS);
+                    return incident.symptoms().contains(original)
+                            || incident.announced().contains(original);
+                })
                 .forEach(incident.symptoms()::add);
         Set<String> affected =
                 incident.symptoms().stream()
