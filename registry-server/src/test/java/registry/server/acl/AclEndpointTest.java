@@ -277,6 +277,7 @@ final class AclEndpointTest {
         await().until(() ->
                 !test.text("GET /v1/acl/tokens", "", "token=root").contains(accessor(token)));
         assertRejected("ACL not found", () -> grant(secret(token)));
+        await().until(() -> test.state().get(AclTables.TOKENS, accessor(token)) == null);
     }
 
     @Test

@@ -190,6 +190,18 @@ class AclLifecycleTest {
                 .hasMessageContaining("Changing the Datacenters");
     }
 
+    /** An agent relies on this index to notice an update between two of its queries. */
+    @Test
+    void onlyAnUpdateOfTheTokenAdvancesItsIndex() {
+        long before = resolver.modifyIndex(test.state(), secret);
+
+        send("PUT token", "{}");
+        assertThat(resolver.modifyIndex(test.state(), secret)).isEqualTo(before);
+
+        send("PUT token/$token", "{}");
+        assertThat(resolver.modifyIndex(test.state(), secret)).isGreaterThan(before);
+    }
+
     @Test
     void acceptsTheLongestLifetime() {
         assertThat(send("PUT token", "{'ExpirationTTL':'24h'}").has("ExpirationTime")).isTrue();
