@@ -72,7 +72,8 @@ function renderApp() {
     const searchPaths = route.search ? [SERVICES, ...nodesPage.watches()] : [];
     subscribe(
         [...new Set([...(page.watches?.(route) ?? []), ...searchPaths])],
-        [...IDENTITY_PATHS, DATACENTERS, ...(page.polls?.(route) ?? [])]);
+        [...IDENTITY_PATHS, DATACENTERS, ...(page.polls?.(route) ?? [])],
+    );
 
     const criticalCount = criticalProblemCount();
     const prefix = criticalCount > 0 ? `(${criticalCount}) ` : '';

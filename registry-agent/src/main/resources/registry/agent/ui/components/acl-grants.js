@@ -15,7 +15,7 @@ const directGrants = holder => [
     ...(holder.TemplatedPolicies ?? []).map(({TemplateName, TemplateVariables, Datacenters}) => [
         'Templated policy',
         [TemplateName, TemplateVariables?.Name].filter(Boolean).join(' ')
-            + inDatacenters(Datacenters),
+        + inDatacenters(Datacenters),
     ]),
 ];
 

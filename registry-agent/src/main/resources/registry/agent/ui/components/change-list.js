@@ -2,8 +2,14 @@
 import {useState} from '../vendor/preact.js';
 import {firstLine, formatDuration, nameList, plural} from '../lib/format.js';
 import {
-    changeTerms, describeChange, groupChanges, isElection, isLeaderlessChange, isNodeJoin,
-    isRegistrationChange, isStateChange,
+    changeTerms,
+    describeChange,
+    groupChanges,
+    isElection,
+    isLeaderlessChange,
+    isNodeJoin,
+    isRegistrationChange,
+    isStateChange,
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';

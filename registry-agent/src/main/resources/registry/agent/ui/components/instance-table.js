@@ -23,8 +23,14 @@ function toRow({Node, Service, Checks}) {
 }
 
 const rowTerms = ({node, service, checks, status, address}) => [
-    `node:${node}`, service.ID, service.Service, address, `is:${status}`,
-    tagTerms(service.Tags), metaTerms(service.Meta), checks.map(check => check.Output),
+    `node:${node}`,
+    service.ID,
+    service.Service,
+    address,
+    `is:${status}`,
+    tagTerms(service.Tags),
+    metaTerms(service.Meta),
+    checks.map(check => check.Output),
 ];
 
 const sinceOf = row => decisiveCheck(row.checks, row.status)?.Since;

@@ -5,10 +5,19 @@ import {formatTime, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {areAclsEnabled, currentToken, isSignedIn, signOut, tokenName} from '../lib/identity.js';
 import {
-    cancelNavigation, confirmNavigation, isNavigationBlocked, setSearch,
+    cancelNavigation,
+    confirmNavigation,
+    isNavigationBlocked,
+    setSearch,
 } from '../lib/router.js';
 import {
-    hasNoLeader, healthSummary, isPaused, isStale, lastLeaderContact, query, staleDataError,
+    hasNoLeader,
+    healthSummary,
+    isPaused,
+    isStale,
+    lastLeaderContact,
+    query,
+    staleDataError,
     togglePause,
 } from '../lib/store.js';
 import {Dialog} from './dialog.js';

@@ -41,6 +41,7 @@ export function StatusFilter({statuses, search, href}) {
             ${STATUSES.filter(status => groups.has(status)).map(status => link(
                 `is:${status}`,
                 html`<${Status} status=${status} labeled/>`,
-                groups.get(status).length))}
+                groups.get(status).length,
+            ))}
         </nav>`;
 }

@@ -33,7 +33,9 @@ export const statusColumn = statusOf => ({
 function useProximity(ref, margin, callback, dependencies) {
     useEffect(() => {
         const observer = new IntersectionObserver(
-            entries => callback(entries.at(-1).isIntersecting), {rootMargin: margin});
+            entries => callback(entries.at(-1).isIntersecting),
+            {rootMargin: margin},
+        );
         observer.observe(ref.current);
         return () => observer.disconnect();
     }, dependencies);
@@ -126,7 +128,8 @@ export function Table({name, columns, rows, rowKey}) {
     for (let start = chunks.length * CHUNK_SIZE; start < limit; start += CHUNK_SIZE) {
         const chunk = sorted.slice(start, start + CHUNK_SIZE);
         chunks.push(
-            html`<${Chunk} key=${start} rows=${chunk} columns=${columns} rowKey=${rowKey}/>`);
+            html`<${Chunk} key=${start} rows=${chunk} columns=${columns} rowKey=${rowKey}/>`,
+        );
     }
     if (rows.length === 0) {
         return html`<${Empty}>No ${name.toLowerCase()} match your search.<//>`;

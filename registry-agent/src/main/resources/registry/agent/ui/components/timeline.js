@@ -1,10 +1,21 @@
 // A chart of health over time, with one lane for each service, instance, node or check.
 import {useState} from '../vendor/preact.js';
 import {
-    DAY, firstLine, formatDuration, formatTick, formatTime, HOUR, MINUTE,
+    DAY,
+    firstLine,
+    formatDuration,
+    formatTick,
+    formatTime,
+    HOUR,
+    MINUTE,
 } from '../lib/format.js';
 import {
-    isElection, isLeaderlessChange, isStateChange, leaderlessPeriods, markUnknown, statePeriods,
+    isElection,
+    isLeaderlessChange,
+    isStateChange,
+    leaderlessPeriods,
+    markUnknown,
+    statePeriods,
     statusPeriods,
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
@@ -42,7 +53,10 @@ const MIN_BAR_PERCENT = 0.3;
 export const checkLane = (label, changes, checks) => ({
     label,
     periodsUntil: now => statusPeriods(
-        changes.filter(change => !isElection(change) && !isLeaderlessChange(change)), checks, now),
+        changes.filter(change => !isElection(change) && !isLeaderlessChange(change)),
+        checks,
+        now,
+    ),
 });
 
 /**
@@ -56,7 +70,10 @@ export const serviceLane = (history, instances) => ({
     label: 'Service',
     isMain: true,
     periodsUntil: now => statePeriods(
-        history.filter(isStateChange), instances.flatMap(lane => lane.periodsUntil(now)), now),
+        history.filter(isStateChange),
+        instances.flatMap(lane => lane.periodsUntil(now)),
+        now,
+    ),
 });
 
 /**

@@ -2,7 +2,10 @@
 import {useState} from '../vendor/preact.js';
 import {formatAddress, formatTime, plural, sanitize} from '../lib/format.js';
 import {
-    backendStatus, haproxyReports, impairedService, isUnavailable,
+    backendStatus,
+    haproxyReports,
+    impairedService,
+    isUnavailable,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
@@ -60,8 +63,9 @@ function targetsOf(backend, entries) {
             : describeServerState(state, reason);
         targets.set(name, {name, address, share, ...description});
     };
-    backend.servers.forEach(server => add(server.instance, server.address, server.state,
-        {share: totalWeight && weightOf(server) / totalWeight}));
+    backend.servers.forEach(server => add(server.instance, server.address, server.state, {
+        share: totalWeight && weightOf(server) / totalWeight,
+    }));
     backend.differences.forEach(({server, address, state, reason}) =>
         add(server, address, state, {reason}));
     for (const entry of entries) {

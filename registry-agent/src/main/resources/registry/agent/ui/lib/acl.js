@@ -61,7 +61,7 @@ function canonical(value) {
     const parts = Array.isArray(value)
         ? value.map(canonical)
         : Object.entries(value)
-            .map(([name, part]) => canonical(part) && `${name}:${canonical(part)}`);
+                .map(([name, part]) => canonical(part) && `${name}:${canonical(part)}`);
     const text = parts.filter(Boolean).sort().join();
     return text && `(${text})`;
 }

@@ -47,7 +47,12 @@ export async function request(method, path, {body, signal, token = storedToken()
     }
     const headers = {'X-Registry-Path': 'exact', ...(token && {[TOKEN_HEADER]: token})};
     const response = await fetch(target, {
-        method, body, signal, headers, cache: 'no-store', redirect: 'error',
+        method,
+        body,
+        signal,
+        headers,
+        cache: 'no-store',
+        redirect: 'error',
     });
     if (!response.ok) {
         throw new ApiError(response, await response.text());

@@ -2,7 +2,14 @@
 import {decodeBase64, decodeUtf8} from './encoding.js';
 import {mostUrgent} from './status.js';
 import {query} from './store.js';
-import {affects, confirmed, problemsOf, serviceHealth, serviceState, worstStatus} from './summary.js';
+import {
+    affects,
+    confirmed,
+    problemsOf,
+    serviceHealth,
+    serviceState,
+    worstStatus,
+} from './summary.js';
 
 export const REPORT_PREFIX = 'registry-haproxy/';
 export const HAPROXY_REPORTS = `/v1/kv/${REPORT_PREFIX}?recurse`;

@@ -29,8 +29,14 @@ export const isNodeJoin = change =>
     change.CheckID === SERF_HEALTH && !change.From && change.To === 'passing';
 
 export const changeTerms = change => [
-    change.Node, change.Name, change.CheckID, change.ServiceID, change.ServiceName, change.Output,
-    `is:${describeChange(change).status}`, `node:${change.Node}`,
+    change.Node,
+    change.Name,
+    change.CheckID,
+    change.ServiceID,
+    change.ServiceName,
+    change.Output,
+    `is:${describeChange(change).status}`,
+    `node:${change.Node}`,
 ];
 
 const withReason = (text, reason) => reason ? `${text}: ${reason}` : text;
@@ -185,7 +191,8 @@ export const markUnknown = (periods, leaderless) => leaderless.reduce(
     (marked, gap) => marked.flatMap(period => gap.start >= period.end || gap.end <= period.start
         ? period
         : split(period, gap)),
-    periods);
+    periods,
+);
 
 const split = (period, gap) => [
     {...period, start: gap.end},
@@ -231,7 +238,8 @@ export function statusPeriods(changes, checks, now) {
     const addPeriod = start => {
         if (exists && start < end) {
             const status = combinedStatus(
-                [...statuses].map(([CheckID, Status]) => ({CheckID, Status})));
+                [...statuses].map(([CheckID, Status]) => ({CheckID, Status})),
+            );
             if (periods.at(-1)?.status === status && periods.at(-1).start === end) {
                 periods.at(-1).start = start;
             } else {

@@ -86,8 +86,10 @@ const serverStatus = node => serverState(node)?.Problem ? 'critical' : 'passing'
 
 /** Returns the status of a node, given its node checks. Passing checks may be omitted. */
 export const nodeStatus = (name, checks) => confirmed(mostUrgent(
-    [combinedStatus(checks), worstStatus(problemsOf('node', name)), serverStatus(name)]));
+    [combinedStatus(checks), worstStatus(problemsOf('node', name)), serverStatus(name)],
+));
 
 /** Returns the status of an instance, given its own checks and those of its node. */
 export const instanceStatus = (service, node, checks) => confirmed(mostUrgent(
-    [combinedStatus(checks), service === SERVERS_SERVICE ? serverStatus(node) : 'passing']));
+    [combinedStatus(checks), service === SERVERS_SERVICE ? serverStatus(node) : 'passing'],
+));

@@ -1,7 +1,15 @@
 // Creates, edits and deletes one ACL token, policy or role.
 import {useState} from '../vendor/preact.js';
 import {
-    aclHref, aclKind, aclPath, ConflictError, editedFields, POLICY, ROLE, saveEdits, TOKEN,
+    aclHref,
+    aclKind,
+    aclPath,
+    ConflictError,
+    editedFields,
+    POLICY,
+    ROLE,
+    saveEdits,
+    TOKEN,
     withEdits,
 } from '../lib/acl.js';
 import {putJson, request} from '../lib/api.js';
@@ -35,7 +43,9 @@ export const aclEditorPage = {
         `${id === CREATE ? 'Create' : 'Edit'} ${aclKind(plural).singular}`,
     polls: ({params: [plural, id]}) => [
         ...(id === CREATE ? [] : [aclPath(aclKind(plural), id)]),
-        POLICY.listPath, ROLE.listPath, TEMPLATES,
+        POLICY.listPath,
+        ROLE.listPath,
+        TEMPLATES,
     ],
     View: ({params: [plural, id]}) => id === CREATE
         ? html`<${CreateObject} kind=${aclKind(plural)}/>`

@@ -88,8 +88,14 @@ function AclTable({kind, search}) {
     if (result.data.length === 0) {
         return html`<${Empty}>There are no ${kind.plural}.<//>`;
     }
-    const rows = result.data.filter(row => matches(search, kind.idOf(row), kind.nameOf(row),
-        row.Description, row.Datacenters ?? [], grantsOf(row, allRoles())));
+    const rows = result.data.filter(row => matches(
+        search,
+        kind.idOf(row),
+        kind.nameOf(row),
+        row.Description,
+        row.Datacenters ?? [],
+        grantsOf(row, allRoles()),
+    ));
     return html`
         <${Table} name=${capitalize(kind.plural)} columns=${COLUMNS.get(kind)} rows=${rows}
             rowKey=${kind.idOf}/>`;

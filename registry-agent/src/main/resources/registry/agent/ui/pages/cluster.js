@@ -5,7 +5,11 @@ import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {hasNoLeader, healthSummary, query} from '../lib/store.js';
 import {
-    confirmed, problemsAbout, serversHealth, serverState, serverStates,
+    confirmed,
+    problemsAbout,
+    serversHealth,
+    serverState,
+    serverStates,
 } from '../lib/summary.js';
 import {ListResult, PageHeader, Pending, Section} from '../components/page.js';
 import {ProblemSection} from '../components/problem.js';

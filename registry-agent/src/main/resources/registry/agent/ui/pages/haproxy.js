@@ -1,7 +1,11 @@
 // The status that each registry-haproxy process reports.
 import {formatTime, plural, shellQuote} from '../lib/format.js';
 import {
-    backendStatus, HAPROXY_REPORTS, haproxyReports, REPORT_PREFIX, reportStatus,
+    backendStatus,
+    HAPROXY_REPORTS,
+    haproxyReports,
+    REPORT_PREFIX,
+    reportStatus,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
 import {kvTransaction} from '../lib/kv.js';
@@ -56,8 +60,14 @@ function RunningReport({report, search}) {
     const {inSync, reloads, lastReloadAt, lastError, lastErrorAt, services} = report;
     const matchesCatalog =
         inSync && services.every(backend => backend.differences.length === 0 && !backend.stale);
-    const backends = services.filter(backend => matches(search, report.node, backend.key,
-        backend.service, `is:${backendStatus(backend)}`, backend.differences.map(Object.values)));
+    const backends = services.filter(backend => matches(
+        search,
+        report.node,
+        backend.key,
+        backend.service,
+        `is:${backendStatus(backend)}`,
+        backend.differences.map(Object.values),
+    ));
     return html`
         <p class="subtitle">
             ${matchesCatalog ? 'In sync with the catalog' : 'Differs from the catalog'}

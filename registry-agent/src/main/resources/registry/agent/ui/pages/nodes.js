@@ -61,7 +61,11 @@ function roleOf({Node, Meta}) {
 export function matchingNodes(search) {
     const unhealthy = unhealthyNodes();
     return (query(NODES).data ?? []).map(node => ({
-        ...node, role: roleOf(node), status: confirmed('passing'), problems: [], checks: [],
+        ...node,
+        role: roleOf(node),
+        status: confirmed('passing'),
+        problems: [],
+        checks: [],
         ...unhealthy.get(node.Node),
     })).filter(({Node, Address, Meta, role, status}) =>
         matches(search, `node:${Node}`, Address, role, `is:${status}`, metaTerms(Meta)));

@@ -2,7 +2,12 @@
 import {url} from '../lib/api.js';
 import {config} from '../lib/config.js';
 import {
-    firstLine, formatDuration, formatNumber, nameList, plural, sanitize,
+    firstLine,
+    formatDuration,
+    formatNumber,
+    nameList,
+    plural,
+    sanitize,
 } from '../lib/format.js';
 import {HAPROXY_REPORTS, haproxyReports, reportStatus} from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
@@ -10,7 +15,11 @@ import {matches} from '../lib/search.js';
 import {mostUrgent, problemStatus} from '../lib/status.js';
 import {healthSummary, query} from '../lib/store.js';
 import {
-    confirmed, problemsAbout, serversHealth, serverStates, serviceStates,
+    confirmed,
+    problemsAbout,
+    serversHealth,
+    serverStates,
+    serviceStates,
 } from '../lib/summary.js';
 import {RecentChanges} from '../components/change-list.js';
 import {Copyable} from '../components/copy.js';
@@ -59,7 +68,10 @@ const headline = ({State, Message}) =>
     State === 'unknown' ? 'Cluster health is unknown' : firstLine(Message);
 
 const problemTerms = problem => [
-    problem.Title, problem.Detail, problem.Services, `is:${problemStatus(problem)}`,
+    problem.Title,
+    problem.Detail,
+    problem.Services,
+    `is:${problemStatus(problem)}`,
     problem.Causes.map(cause => [`node:${cause.Node}`, Object.values(cause)]),
 ];
 

@@ -3,7 +3,13 @@
 import {useState} from '../vendor/preact.js';
 import {html} from '../lib/html.js';
 import {
-    areAclsDisabled, currentToken, isTokenInvalid, needsSignIn, signIn, switchToken, tokenName,
+    areAclsDisabled,
+    currentToken,
+    isTokenInvalid,
+    needsSignIn,
+    signIn,
+    switchToken,
+    tokenName,
 } from '../lib/identity.js';
 import {currentRoute, navigate} from '../lib/router.js';
 import {Grants} from '../components/acl-grants.js';
