@@ -114,6 +114,7 @@ test-programs:
 lint: ## check the formatting and run static analysis
 	@echo "checking the formatting and running static analysis"
 	@$(if $(M),:,dev/test/lint-scripts.sh)
+	@$(if $(M),:,dev/test/ui.sh lint)
 	@$(MVN:-T1=-T2) $(ONLY) -Plint spotless:check test-compile
 
 unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
@@ -174,8 +175,9 @@ website/node_modules: website/package-lock.json
 	@npm --prefix website ci --ignore-scripts --no-audit --no-fund
 	@touch $@
 
-fmt: ## format the Java sources
+fmt: ## format the Java sources and the web UI
 	@$(MVN) $(ONLY) spotless:apply
+	@$(if $(M),:,dev/test/ui.sh format)
 
 $(RUNTIME_STAMP): $(STAMP)
 	@AOT=$(AOT) sh dev/build/with-runtime.sh $(HOME_DIR) $(RUNTIME_DIR)

@@ -1,4 +1,5 @@
 // Formatting of untrusted text, numbers, times and shell commands.
+/* eslint-disable no-control-regex -- Finding control characters is the purpose of this module. */
 
 /** Control and formatting characters that can hide or reorder the surrounding text. */
 const INVISIBLE_CHARACTERS =
