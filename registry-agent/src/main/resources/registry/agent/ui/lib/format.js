@@ -24,8 +24,8 @@ export const sanitize = text => String(text ?? '')
 
 /** Returns the first non-blank line of untrusted text, sanitized and truncated. */
 export function firstLine(text) {
-    const [line] = String(text ?? '').slice(0, 2_000).trimStart().split('\n', 1);
-    return sanitize(line).slice(0, MAX_LINE_LENGTH);
+    const [line] = sanitize(String(text ?? '').slice(0, 2_000)).trimStart().split('\n', 1);
+    return line.slice(0, MAX_LINE_LENGTH);
 }
 
 /** Returns untrusted text sanitized and, if it is very long, truncated. */
