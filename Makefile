@@ -52,7 +52,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-rest verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz mutation dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz mutation dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -89,11 +89,16 @@ verify: test ## run everything that gates a change; installs its programs, and s
 
 # The GitHub workflow runs `test` and each of these targets as a separate job. With -k, make continues after a failed one.
 # Here, `lint` has the lowest priority, so that it uses the CPU time that the tests leave idle while they wait.
-verify-rest: test-programs
+# `verify-ui` runs first, because it would otherwise install Node.js at the same time as `lint`.
+verify-rest: test-programs verify-ui
 	@nice -n 19 $(MAKE) -s lint & lint=$$!; \
 		$(MAKE) -s -j1 verify-unit verify-integration; tests=$$?; \
 		wait $$lint && exit $$tests
 	@$(STEP) --total
+
+verify-ui: ## run the unit tests of the web UI
+	@echo "running the unit tests of the web UI"
+	@$(STEP) ui dev/test/ui.sh test
 
 # The phase is `package`, as in the other targets. With `test`, the class paths would change and Maven would recompile.
 verify-unit: test-programs

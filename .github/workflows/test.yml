@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, lint, verify-unit, verify-integration]
+        target: [test, lint, verify-ui, verify-unit, verify-integration]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The tests create network namespaces and mount file systems, which requires privileges. The UI tests use Debian's Chromium.

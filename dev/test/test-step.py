@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Runs one Maven step of `make test` or `make verify`, and prints a summary instead of Maven's output.
+"""Runs one step of `make test` or `make verify`, and prints a summary instead of the step's output.
 
-    dev/test/test-step.py NAME MAVEN-COMMAND...    runs a step and prints a line for each module
-    dev/test/test-step.py --total                  prints the total of all steps that have run
+    dev/test/test-step.py NAME COMMAND...    runs a step and prints a line for each module
+    dev/test/test-step.py --total            prints the total of all steps that have run
 
+The command is `mvn`, or a script that takes the directory for its JUnit reports as its last argument.
 The output and the reports of a step are kept in target/test-reports/NAME. With CI=true, a skipped test is a failure.
 """
 import os
@@ -47,6 +48,8 @@ def counts(results):
 
 
 def repeat_command(result):
+    if result.report.parent.name == "web-ui":
+        return "make verify-ui"
     name = result.test.get("classname").rsplit(".", 1)[-1].split("$")[0]
     # Parameterized and dynamic tests have a suffix. ArchUnit's rules are fields, which Maven cannot select.
     method = re.match(r"\w*", result.test.get("name"))[0]
@@ -56,13 +59,13 @@ def repeat_command(result):
     return f"make {target} T='{name}'"
 
 
-def print_failure(result, maven_log):
+def print_failure(result, step_log):
     output = result.report.with_name(result.report.stem[len("TEST-"):] + "-output.txt")
     print(f"\nFAILED {result.test.get('classname')} {result.test.get('name')}")
     for line in result.cause.strip().splitlines()[:MAX_CAUSE_LINES]:
         print("    " + line[:300])
     print(f"  report: {result.report}")
-    print(f"  log:    {output if output.exists() else maven_log}")
+    print(f"  log:    {output if output.exists() else step_log}")
     print(f"  repeat: {repeat_command(result)}")
 
 
@@ -70,7 +73,9 @@ def run_step(name, command):
     directory = REPORTS / name
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
-    maven_log = directory / "maven.log"
+    is_maven = command[0] == "mvn"
+    step_log = directory / ("maven.log" if is_maven else "output.log")
+    reports_argument = f"-Dregistry.reports={directory.resolve()}" if is_maven else directory.resolve()
     results = {}
     started = time.monotonic()
 
@@ -81,11 +86,11 @@ def run_step(name, command):
             print(f"  {module.name:<17} {counts(results[module])} in {time.monotonic() - started:.0f} s", flush=True)
             started = time.monotonic()
 
-    with maven_log.open("w", buffering=1) as log, subprocess.Popen(
-        [*command, f"-Dregistry.reports={directory.resolve()}"],
+    with step_log.open("w", buffering=1) as log, subprocess.Popen(
+        [*command, reports_argument],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace",
-    ) as maven:
-        for line in maven.stdout:
+    ) as process:
+        for line in process.stdout:
             log.write(line)
             if END_OF_MODULE.search(line):
                 print_new_modules()
@@ -93,16 +98,17 @@ def run_step(name, command):
 
     failures = [result for module in results.values() for result in module if result.outcome == "failed"]
     for failure in failures[:MAX_FAILURES]:
-        print_failure(failure, maven_log)
+        print_failure(failure, step_log)
     if len(failures) > MAX_FAILURES:
-        print(f"\n{len(failures) - MAX_FAILURES} more failures are in {maven_log}")
+        print(f"\n{len(failures) - MAX_FAILURES} more failures are in {step_log}")
     if failures:
         print()
         print_total()
-    elif maven.returncode:
-        errors = [line for line in maven_log.read_text().splitlines() if re.search(r"\[(ERROR|WARNING)]", line)]
-        print("", *errors[:40], f"\nMaven failed. Its complete output is in {maven_log}", sep="\n")
-    return 1 if failures or maven.returncode else 0
+    elif process.returncode:
+        lines = step_log.read_text().splitlines()
+        errors = [line for line in lines if not is_maven or re.search(r"\[(ERROR|WARNING)]", line)]
+        print("", *errors[:40], f"\nThe step failed. Its complete output is in {step_log}", sep="\n")
+    return 1 if failures or process.returncode else 0
 
 
 def print_total():

@@ -3,7 +3,7 @@
 #
 #   dev/test/ui.sh lint          checks the code and its formatting with ESLint
 #   dev/test/ui.sh format        fixes the formatting
-#   dev/test/ui.sh test [DIR]    runs the unit tests, and writes a JUnit report to DIR if it is given
+#   dev/test/ui.sh test DIR      runs the unit tests, and writes a JUnit report to the absolute path DIR
 set -eu
 cd "$(dirname "$0")/../../registry-agent"
 
@@ -27,18 +27,14 @@ format)
     eslint --fix --fix-type=layout
     ;;
 test)
-    if [ $# -gt 1 ]; then
-        mkdir -p "$2/web-ui"
-        set -- --test-reporter=junit "--test-reporter-destination=$2/web-ui/TEST-web-ui.xml"
-    else
-        set --
-    fi
+    mkdir -p "$2/web-ui"
     # If no test matches the pattern, Node.js reports success.
     ls src/test/js/*.test.js >/dev/null
-    node --test "$@" src/test/js/*.test.js
+    node --test --test-reporter=spec --test-reporter-destination=stdout \
+        --test-reporter=junit --test-reporter-destination="$2/web-ui/TEST-web-ui.xml" src/test/js/*.test.js
     ;;
 *)
-    echo "usage: $0 lint | format | test [DIR]" >&2
+    echo "usage: $0 lint | format | test DIR" >&2
     exit 2
     ;;
 esac

@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import {test} from 'node:test';
+import {
+    describeChange,
+    groupChanges,
+    leaderlessPeriods,
+    limitPassingDurations,
+    markUnknown,
+    statePeriods,
+    statusPeriods,
+} from '#ui/lib/history.js';
+import {combinedStatus} from '#ui/lib/status.js';
+import {pick, randomInt, times} from './random.js';
+
+const timestamp = millis => new Date(millis).toISOString();
+
+const change = (millis, CheckID, From, To, ServiceID = 'web') =>
+    ({Time: timestamp(millis), Node: 'n1', ServiceID, ServiceName: ServiceID, CheckID, From, To});
+
+const registration = (millis, id) => change(millis, '', '', 'registered', id);
+const deregistration = millis => change(millis, '', 'registered', '');
+const stateChange = (millis, from, to) => change(millis, '_service_state', from, to);
+
+const spans = periods => periods.map(({start, end, status}) => `${start}-${end} ${status}`);
+
+/** Returns the statuses of all periods that contain a time. */
+const statusesAt = (periods, millis) =>
+    periods.filter(({start, end}) => start <= millis && millis < end).map(({status}) => status);
+
+/** Changes random checks once per millisecond, and records the true status after each change. */
+function simulateChecks(now) {
+    const statuses = new Map();
+    const checks = () => [...statuses].map(([CheckID, Status]) => ({CheckID, Status}));
+    const changes = [];
+    const truth = ['passing'];
+    for (let millis = 1; millis < now; millis++) {
+        const id = pick(['http', 'disk', '_node_maintenance']);
+        const from = statuses.get(id) ?? '';
+        const to = pick(['', 'passing', 'warning', 'critical'].filter(status => status !== from));
+        if (to) {
+            statuses.set(id, to);
+        } else {
+            statuses.delete(id);
+        }
+        changes.unshift(change(millis, id, from, to));
+        truth.push(combinedStatus(checks()));
+    }
+    return {changes, checks: checks(), truth};
+}
+
+test('statusPeriods reconstructs the status at every moment', () => {
+    for (const {changes, checks, truth} of times(200, () => simulateChecks(20))) {
+        const periods = statusPeriods(changes, checks, 20);
+        truth.forEach((status, millis) => assert.deepEqual(statusesAt(periods, millis), [status]));
+        periods.slice(1).forEach(({status}, i) => assert.notEqual(status, periods[i].status));
+    }
+});
+
+test('statusPeriods leaves no gap or overlap if the clocks of agents differ', () => {
+    for (const {changes, checks} of times(200, () => simulateChecks(20))) {
+        const skewed = changes.map(each => ({...each, Time: timestamp(randomInt(30))}));
+        const periods = statusPeriods(skewed, checks, 20);
+        times(20, (_, millis) => assert.equal(statusesAt(periods, millis).length, 1));
+    }
+});
+
+test('statusPeriods covers only the time in which an instance was registered', () => {
+    const changes = [
+        deregistration(30),
+        change(20, 'http', 'passing', 'critical'),
+        registration(10),
+    ];
+    assert.deepEqual(
+        spans(statusPeriods(changes, undefined, 40)),
+        ['20-30 critical', '10-20 passing'],
+    );
+});
+
+test('statePeriods shows a failure without instances, but not a healthy state', () => {
+    const changes = [stateChange(40, 'down', 'healthy'), stateChange(20, 'healthy', 'down')];
+    const instances = [{start: 45, end: 60}, {start: 5, end: 15}, {start: 10, end: 20}];
+    assert.deepEqual(
+        spans(statePeriods(changes, instances, 60)),
+        ['45-60 passing', '20-40 critical', '5-20 passing'],
+    );
+});
+
+test('a period without a leader starts at 0 if its start is not in the history', () => {
+    const history = [
+        change(40, '_cluster_leader', 'critical', 'passing'),
+        change(35, 'http', 'passing', 'critical'),
+        change(30, '_cluster_leader', 'passing', 'critical'),
+        change(10, '_cluster_leader', 'critical', 'passing'),
+    ];
+    assert.deepEqual(leaderlessPeriods(history), [{start: 30, end: 40}, {start: 0, end: 10}]);
+});
+
+test('markUnknown changes the status exactly while there was no leader', () => {
+    for (const {changes, checks, truth} of times(200, () => simulateChecks(20))) {
+        const gaps = times(randomInt(4), () => randomInt(20))
+            .map(start => ({start, end: start + randomInt(6)}));
+        const periods = markUnknown(statusPeriods(changes, checks, 20), gaps);
+        truth.forEach((status, millis) => assert.deepEqual(
+            statusesAt(periods, millis),
+            [statusesAt(gaps, millis).length > 0 ? 'unknown' : status],
+        ));
+    }
+});
+
+test('a check does not count as passing during a period without a leader', () => {
+    const checks = [['passing', 10], ['passing', 30], ['critical', 10]]
+        .map(([Status, millis]) => ({Status, Since: timestamp(millis)}));
+    const history = [change(20, '_cluster_leader', 'critical', 'passing')];
+    assert.deepEqual(
+        limitPassingDurations(checks, history).map(check => Date.parse(check.Since)),
+        [20, 30, 10],
+    );
+    assert.deepEqual(limitPassingDurations(checks, undefined), checks);
+});
+
+test('describeChange distinguishes each kind of change', () => {
+    const cases = [
+        ['', '', 'registered', 'passing: Registered'],
+        ['', 'registered', '', 'removed: Deregistered'],
+        ['serfHealth', '', 'passing', 'passing: Node joined'],
+        ['serfHealth', 'critical', 'passing', 'passing: Node recovered'],
+        ['serfHealth', 'critical', '', 'removed: Node removed'],
+        ['_node_maintenance', 'critical', '', 'passing: Maintenance disabled'],
+        ['_service_state', 'healthy', 'degraded', 'warning: Degraded'],
+        ['_service_state', 'down', '', 'removed: No longer monitored'],
+        ['http', 'passing', 'critical', 'critical: Check is critical'],
+        ['http', 'critical', '', 'removed: Check removed'],
+    ];
+    for (const [id, from, to, expected] of cases) {
+        const {status, text} = describeChange(change(1, id, from, to));
+        assert.equal(`${status}: ${text}`, expected);
+    }
+});
+
+/** Returns the times of the changes in each group. */
+const groupedTimes = (...changes) =>
+    groupChanges(changes).map(group => group.changes.map(each => Date.parse(each.Time)));
+
+test('groupChanges collapses three routine changes, but not two', () => {
+    const registrations = [registration(2, 'web'), registration(1, 'api')];
+    assert.deepEqual(groupedTimes(...registrations), [[2], [1]]);
+    assert.deepEqual(groupedTimes(change(3, 'http', '', 'passing'), ...registrations), [[3, 2, 1]]);
+});
+
+test('groupChanges does not hide the failure of a new instance among routine changes', () => {
+    const registrations = times(3, (_, i) => registration(3 - i, 'web'));
+    assert.deepEqual(
+        groupedTimes(change(4, 'http', '', 'critical'), ...registrations),
+        [[4], [3, 2, 1]],
+    );
+});
+
+test('groupChanges groups a flapping check, and a recovery with the state that it ended', () => {
+    const groups = groupedTimes(
+        stateChange(5, 'down', 'healthy'),
+        change(4, 'http', 'critical', 'passing'),
+        stateChange(3, 'degraded', 'down'),
+        change(2, 'http', 'passing', 'critical'),
+        stateChange(1, 'healthy', 'degraded'),
+    );
+    assert.deepEqual(groups, [[5, 3], [4, 2], [1]]);
+});

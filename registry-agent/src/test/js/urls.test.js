@@ -1,0 +1,34 @@
+import './browser-globals.js';
+import assert from 'node:assert/strict';
+import {test} from 'node:test';
+import {absoluteUrl, url} from '#ui/lib/api.js';
+import {confirmNavigation, currentRoute, instanceHref, keyHref} from '#ui/lib/router.js';
+import {hostileText, times} from './random.js';
+
+function routeOf(hash) {
+    globalThis.location.hash = hash;
+    confirmNavigation();
+    return currentRoute();
+}
+
+test('url encodes its values, even a lone surrogate', () => {
+    assert.equal(url`/v1/kv/${'a/b?c#'}?x=${'&\ud800'}`, '/v1/kv/a%2Fb%3Fc%23?x=%26%EF%BF%BD');
+});
+
+test('absoluteUrl keeps the prefix of a reverse proxy and adds the selected datacenter', () => {
+    const base = 'https://proxy.example/registry';
+    assert.equal(absoluteUrl('/v1/kv/a').href, `${base}/v1/kv/a?dc=dc2`);
+    assert.equal(absoluteUrl('/v1/kv/a?raw').href, `${base}/v1/kv/a?raw&dc=dc2`);
+});
+
+test('a link preserves any names and search text', () => {
+    for (const [search, ...names] of times(500, () => times(4, hostileText))) {
+        const route = routeOf(instanceHref(...names) + url`?q=${search}`);
+        assert.deepEqual([route.section, route.params, route.search], ['services', names, search]);
+        assert.deepEqual(routeOf(keyHref(search)).params, [search]);
+    }
+});
+
+test('a typed key needs no encoding', () => {
+    assert.deepEqual(routeOf('#/key/a//b/100%').params, ['a//b/100%']);
+});
