@@ -19,13 +19,14 @@ for module in registry-cli registry-haproxy; do
         cp -p "$module/target/$module.cdx.json" "$new/lib"
     fi
 done
-# The web UI's libraries, as listed in ui/vendor/preact.LICENSE.
+# The web UI's libraries, which are bundled in ui/vendor/preact.js.
 add_ui_library() {
-    sh dev/build/sbom-add.sh "$new/lib/registry-cli.cdx.json" library "$1" "$2" \
-        "\"purl\" : \"pkg:npm/$1@$2\", \"licenses\" : [ { \"license\" : { \"id\" : \"$3\" } } ]"
+    version=$(sed -n "s/^ *\"$1\": \"\([^\"]*\)\".*/\1/p" registry-agent/package.json)
+    sh dev/build/sbom-add.sh "$new/lib/registry-cli.cdx.json" library "$1" "${version:?}" \
+        "\"purl\" : \"pkg:npm/$1@$version\", \"licenses\" : [ { \"license\" : { \"id\" : \"$2\" } } ]"
 }
-add_ui_library htm 3.1.1 Apache-2.0
-add_ui_library preact 10.5.14 MIT
+add_ui_library htm Apache-2.0
+add_ui_library preact MIT
 "$JAVA_HOME/bin/java" -cp "$new/lib/*" registry.agent.config.SettingsSchema >"$new/etc/registry.schema.json"
 
 # The rocksdbjni jar contains native libraries for 15 platforms (92 MB). Keep only the classes in the jar, and put the

@@ -1,14 +1,16 @@
 #!/bin/sh
 # Runs the JavaScript tools on the web UI. The script installs them first if necessary.
 #
-#   dev/test/ui.sh lint          checks the code and its formatting with ESLint
+#   dev/test/ui.sh lint          checks the code and its formatting with ESLint, and that vendor/preact.js is current
 #   dev/test/ui.sh format        fixes the formatting
+#   dev/test/ui.sh vendor        rebuilds vendor/preact.js from the versions in registry-agent/package.json
 #   dev/test/ui.sh test DIR      runs the unit tests, and writes a JUnit report to the absolute path DIR
 set -eu
 cd "$(dirname "$0")/../../registry-agent"
 
 nodejs=$(../dev/install/nodejs.sh)
 PATH=$nodejs:$PWD/node_modules/.bin:$PATH
+vendored=src/main/resources/registry/agent/ui/vendor/preact.js
 
 install_packages() {
     if ! cmp -s package-lock.json node_modules/.installed; then
@@ -17,14 +19,32 @@ install_packages() {
     fi
 }
 
+bundle_preact() {
+    esbuild --bundle --format=esm --minify --log-level=warning <<'EOF'
+import htm from 'htm';
+import {h} from 'preact';
+export const html = htm.bind(h);
+export {render} from 'preact';
+export * from 'preact/hooks';
+EOF
+}
+
 case ${1-} in
 lint)
     install_packages
     eslint --max-warnings=0
+    if ! bundle_preact | cmp -s - "$vendored"; then
+        echo "vendor/preact.js does not match registry-agent/package.json. To rebuild it: dev/test/ui.sh vendor" >&2
+        exit 1
+    fi
     ;;
 format)
     install_packages
     eslint --fix --fix-type=layout
+    ;;
+vendor)
+    install_packages
+    bundle_preact >"$vendored"
     ;;
 test)
     mkdir -p "$2/web-ui"
@@ -34,7 +54,7 @@ test)
         --test-reporter=junit --test-reporter-destination="$2/web-ui/TEST-web-ui.xml" src/test/js/*.test.js
     ;;
 *)
-    echo "usage: $0 lint | format | test DIR" >&2
+    echo "usage: $0 lint | format | vendor | test DIR" >&2
     exit 2
     ;;
 esac

@@ -1,8 +1,8 @@
 // The template tag for markup. It isolates failures: a component that throws is replaced by an
 // error message until its next render, and all other components keep working.
 //
-// Preact's own error boundaries would have to be placed by hand, and the bundled version leaves the
-// old elements of a failed component in the document.
+// Without this guard, an exception aborts the whole render. Preact's own error boundaries catch
+// only the errors of their children, so they would have to be placed around each component.
 import {html as preactHtml} from '../vendor/preact.js';
 
 /** The guarded version of each component. Preact keeps state only for an identical function. */
