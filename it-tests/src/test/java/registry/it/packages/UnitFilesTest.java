@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
 
 /** Validates the systemd unit files with {@code systemd-analyze}, if it is installed. */
@@ -20,16 +20,14 @@ class UnitFilesTest {
     @TempDir private Path directory;
 
     @ParameterizedTest
-    @ValueSource(strings = {"registry", "registry-haproxy"})
-    void unitFilePassesSystemdVerification(String name) throws IOException {
+    @CsvSource({"registry-agent, registry", "registry-haproxy, registry-haproxy"})
+    void unitFilePassesSystemdVerification(String module, String name) throws IOException {
         Assumptions.assumeTrue(
                 Files.isExecutable(Path.of("/usr/bin/systemd-analyze")),
                 "systemd-analyze is not installed");
         String text =
                 Files.readString(
-                        Path.of(
-                                "../registry-haproxy/src/main/dist/etc/systemd",
-                                name + ".service"));
+                        Path.of("..", module, "src/main/dist/etc/systemd", name + ".service"));
         Path unit = directory.resolve(name + ".service");
         // Replace the executables with /bin/true, because systemd-analyze requires them to exist.
         Files.writeString(
