@@ -46,6 +46,27 @@ public record ServerStatus(
 
     public static final String ACL_DISABLED = "disabled";
 
+    /**
+     * A server's relation to its cluster. The phase is not stored: {@code ClusterView.phase}
+     * derives it, so the data directory determines the phase in which a server starts. While the
+     * server runs, these are the only transitions:
+     *
+     * <pre>
+     * From                 To         When the server
+     * EMPTY                ACTIVE     bootstraps or joins a cluster
+     * RECOVERING           ACTIVE     becomes the only voter of a new cluster
+     * RECOVERING           see below  rejects peers.json
+     * NODE_ID_CHANGED      ACTIVE     reaches the leader, and joins without its old data
+     * STARTING             ACTIVE     has heard enough from the other servers, or stops waiting
+     * STARTING, ACTIVE     SUSPENDED  has no leader, and learns that its cluster was recovered
+     * SUSPENDED            see below  dismisses that recovery
+     * STARTING, SUSPENDED  ACTIVE     has nothing to lose, and moves to another cluster
+     * </pre>
+     *
+     * <p>After rejecting {@code peers.json}, a server is in the phase in which it would have
+     * started without the file. After dismissing a recovery, it is {@code STARTING} until it has
+     * heard enough, and then {@code ACTIVE}. {@code ClusterRules} has the exact conditions.
+     */
     public enum Phase {
         /** The server has no data, and waits to join or bootstrap a cluster. */
         EMPTY,
