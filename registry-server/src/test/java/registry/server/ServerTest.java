@@ -92,6 +92,23 @@ class ServerTest {
                 .hasRootCauseMessage("No cluster leader");
     }
 
+    /** The leader has not noticed the partition yet, and another one may have been elected. */
+    @Test
+    void leaderThatHasJustBeenCutOffServesNoConsistentRead() {
+        test.put("a", "1");
+        var ordinary = ServerRequest.of(KvEndpoint.GET, "a");
+        var consistent = ordinary.with(Consistency.CONSISTENT);
+
+        test.consensus.loseQuorum();
+
+        assertThat(TestServer.get(test.callAsync(ordinary)).found()).isTrue();
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(consistent)))
+                .hasRootCauseMessage("No cluster leader");
+        // A read that does not block is first tried on the I/O thread.
+        assertThat(test.server.tryQuery(ordinary)).isNotNull();
+        assertThat(test.server.tryQuery(consistent)).isNull();
+    }
+
     @Test
     void reportsLeaderAndPeerAddresses() {
         assertThat(test.server.leaderAddress()).hasValue("127.0.0.1:8300");
