@@ -209,7 +209,7 @@ final class HealthMessages {
         String id = check.checkId();
         if (id.equals(HealthCheck.SERF_HEALTH)) {
             return List.of(
-                    new Advice("Check the agent's log on " + check.node(), SHOW_AGENT_LOG),
+                    systemdAdvice("Check the agent's log on " + check.node(), SHOW_AGENT_LOG),
                     new Advice(
                             "If the node will not return, remove it",
                             "registry force-leave " + shellQuote(check.node())));
@@ -223,6 +223,15 @@ final class HealthMessages {
                             "registry maint -disable" + serviceFlag));
         }
         return List.of();
+    }
+
+    /**
+     * Returns advice whose command needs systemd.
+     *
+     * @param text an instruction that is complete without the command, for use in a container
+     */
+    static Advice systemdAdvice(String text, String command) {
+        return new Advice(text + ". With systemd", command);
     }
 
     /** Quotes an argument for a POSIX shell if it contains special characters. */

@@ -49,7 +49,9 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     private static final Duration SYNC_GRACE_PERIOD = Duration.ofSeconds(10);
 
     private static final List<Advice> CHECK_LOG =
-            List.of(new Advice("Check the log on that node", "journalctl -u registry-haproxy"));
+            List.of(
+                    HealthMessages.systemdAdvice(
+                            "Check the log on that node", "journalctl -u registry-haproxy"));
 
     static final Advice CHECK_REACHABILITY =
             new Advice(
@@ -83,8 +85,8 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
             return problem(Kind.HAPROXY_STOPPED, DOWN, "has stopped", detail)
                     .withAdvice(
                             List.of(
-                                    new Advice(
-                                            "To start it, run on " + node(),
+                                    HealthMessages.systemdAdvice(
+                                            "Start HAProxy and registry-haproxy on " + node(),
                                             "systemctl start haproxy registry-haproxy")))
                     .withSince(since);
         }

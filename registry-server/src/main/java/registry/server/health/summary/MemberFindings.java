@@ -100,15 +100,15 @@ final class MemberFindings {
         List<Advice> advice =
                 isCa
                         ? List.of(
-                                new Advice(
-                                        "Add a new CA certificate to ca_file or ca_path, and reload every agent",
+                                HealthMessages.systemdAdvice(
+                                        "Add a new CA certificate to ca_file or ca_path, and reload every agent with SIGHUP",
                                         RELOAD_COMMAND),
                                 new Advice(
                                         "Then replace the agent certificates with ones signed by the new CA, and reload again",
                                         ""))
                         : List.of(
-                                new Advice(
-                                        "Replace the certificate files, and reload the agent on each node",
+                                HealthMessages.systemdAdvice(
+                                        "Replace the certificate files, and reload the agent on each node with SIGHUP",
                                         RELOAD_COMMAND));
         Problem problem =
                 Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, detail)

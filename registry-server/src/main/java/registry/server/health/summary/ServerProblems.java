@@ -32,7 +32,7 @@ final class ServerProblems {
     private static final Duration ELECTION_WINDOW = Duration.ofMinutes(5);
 
     private static final Advice CHECK_LOGS =
-            new Advice("Check the server logs", HealthMessages.SHOW_AGENT_LOG);
+            HealthMessages.systemdAdvice("Check the server logs", HealthMessages.SHOW_AGENT_LOG);
 
     private ServerProblems() {}
 
@@ -134,7 +134,7 @@ final class ServerProblems {
                                 detail)
                         .withAdvice(
                                 List.of(
-                                        new Advice(
+                                        HealthMessages.systemdAdvice(
                                                 "Find the reason for each election in the server logs",
                                                 HealthMessages.SHOW_AGENT_LOG + " --grep leader")))
                         .withSince(recent.getFirst().time()));
@@ -188,7 +188,7 @@ final class ServerProblems {
                                                         + list,
                                                 "");
                                 case DATA_LOST, UNHEALTHY ->
-                                        new Advice(
+                                        HealthMessages.systemdAdvice(
                                                 "Check the log on " + list,
                                                 HealthMessages.SHOW_AGENT_LOG);
                             });
