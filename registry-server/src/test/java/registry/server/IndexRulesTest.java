@@ -14,6 +14,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.KvWrite;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
@@ -84,7 +86,7 @@ class IndexRulesTest {
 
     @Test
     void changingNodeAdvancesIndexesOfItsServices() {
-        test.register("{\"Node\":\"n2\",\"Address\":\"10.0.0.9\"}");
+        test.register("{\"Node\":\"n2\",\"Address\":\"10.0.0.1\",\"NodeMeta\":{\"a\":\"b\"}}");
         assertAdvanced("nodes", "web", "db");
     }
 
@@ -98,8 +100,26 @@ class IndexRulesTest {
     @Test
     void changingInstanceAdvancesServiceIndexes() {
         test.register(
-                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Port\":9}}");
+                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Meta\":{\"a\":\"b\"}}}");
         assertAdvanced("services", "web");
+    }
+
+    /** Traefik watches the list of checks, and ignores a response whose body is unchanged. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Port\":9}",
+                "\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Address\":\"10.0.0.9\"}",
+                "\"Address\":\"10.0.0.9\""
+            })
+    void newAddressOrPortChangesListOfChecks(String fields) {
+        ApiResponse old = test.get("GET /v1/health/state/", "any");
+        var waiting = test.startBlockingQuery("GET /v1/health/state/", "any", old.index());
+
+        test.register("{\"Node\":\"n2\"," + fields + "}");
+
+        assertThat(test.index("GET /v1/health/state/", "any")).isEqualTo(test.consensus.index());
+        assertThat(TestServer.get(waiting).body()).isNotEqualTo(old.body());
     }
 
     @Test

@@ -475,7 +475,7 @@ public record AclEndpoint(
         Keys.requireUuid(request.name(), "failed acl token lookup");
         String accessorId = Keys.fold(request.name());
         return read(
-                AclTables.TOKENS.name(),
+                tokenScope(request),
                 (state, caller) ->
                         orNotFound(
                                 renderToken(
@@ -488,7 +488,7 @@ public record AclEndpoint(
     /** Serves {@code /v1/acl/token/self}. */
     private ReadPlan self(ServerRequest request) {
         return read(
-                AclTables.TOKENS.name(),
+                tokenScope(request),
                 (state, _) ->
                         orNotFound(
                                 renderToken(
@@ -496,6 +496,11 @@ public record AclEndpoint(
                                         state,
                                         StateTokenResolver.authenticate(state, request.token()),
                                         true)));
+    }
+
+    /** An expanded token includes the rules of its policies. */
+    private static String tokenScope(ServerRequest request) {
+        return request.has("expanded") ? TokenResolver.SCOPE : AclTables.TOKENS.name();
     }
 
     private @Nullable ObjectNode renderToken(

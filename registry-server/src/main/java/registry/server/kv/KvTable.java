@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.api.KvPair;
+import registry.server.rpc.ResponseCache;
 import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.StateView;
@@ -12,12 +13,6 @@ import registry.server.state.TableDef;
 /** The tables of KV pairs, tombstones and lock-delays, and their lookups. */
 @Deterministic
 public final class KvTable {
-    /**
-     * The key that stores the index of the newest deletion whose tombstone has been reaped. No
-     * prefix query reports a lower index.
-     */
-    static final String REAPED = "tombstones-reaped";
-
     static final TableDef.SecondaryIndex<KvPair> BY_SESSION =
             new TableDef.SecondaryIndex<>(KvPair::session);
 
@@ -35,7 +30,7 @@ public final class KvTable {
                                             offset.index(),
                                             tombstone.time() + offset.timeShift()),
                             "tombstones",
-                            REAPED);
+                            ResponseCache.FORGOTTEN);
 
     private static final String PENDING = "pending";
 
@@ -118,16 +113,14 @@ public final class KvTable {
 
     /**
      * Returns the index that a query for the prefix reports. This is the index of the last write or
-     * deletion under the prefix, but never less than the {@link #REAPED} index. If the prefix is
+     * deletion under the prefix, so it can decrease when a tombstone expires. If the prefix is
      * empty or matches no key, returns the index of the whole store.
      */
     static long treeIndex(StateView state, String prefix) {
-        long newest =
-                prefix.isEmpty() ? 0 : state.table(PAIRS).largest(prefix, KvPair::modifyIndex);
-        if (newest == 0) {
+        long last = prefix.isEmpty() ? 0 : state.table(PAIRS).largest(prefix, KvPair::modifyIndex);
+        if (last == 0) {
             return storeIndex(state);
         }
-        long last = Math.max(newest, state.index(REAPED));
         for (Tombstone tombstone : state.table(TOMBSTONES).below(prefix)) {
             last = Math.max(last, tombstone.index());
         }

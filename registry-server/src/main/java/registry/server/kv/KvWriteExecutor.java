@@ -9,6 +9,7 @@ import registry.api.ApiException;
 import registry.api.KvPair;
 import registry.api.KvWrite;
 import registry.api.Session;
+import registry.server.rpc.ResponseCache;
 import registry.server.session.SessionTable;
 import registry.server.state.Deterministic;
 import registry.server.state.Tx;
@@ -170,7 +171,8 @@ public record KvWriteExecutor(Tx tx) {
                         .toList();
         for (Tombstone tombstone : expired) {
             tx.delete(KvTable.TOMBSTONES, tombstone.key());
-            tx.setIndex(KvTable.REAPED, Math.max(tx.index(KvTable.REAPED), tombstone.index()));
+            long forgotten = Math.max(tx.index(ResponseCache.FORGOTTEN), tombstone.index());
+            tx.setIndex(ResponseCache.FORGOTTEN, forgotten);
         }
         List.copyOf(tx.table(KvTable.DELAYS).rows().values()).stream()
                 .filter(delay -> delay.isOver(tx.time()))

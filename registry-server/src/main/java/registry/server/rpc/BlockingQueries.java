@@ -2,7 +2,7 @@ package registry.server.rpc;
 
 import java.lang.ref.WeakReference;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
@@ -41,9 +41,10 @@ import registry.server.state.StateWatches;
  *       and only then computes the index, so that no change is missed. The thread parks until that
  *       index exceeds the client's. A commit that touches a watched path wakes the thread, which
  *       then repeats this step.
- *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. If this
- *       server can no longer serve the request, the read fails with {@code NO_LEADER}. The wait
- *       time already includes the jitter that the agent adds in {@code ReadOptions}.
+ *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. Other ACL
+ *       writes neither end it nor advance the index, which clients use as a version. If this server
+ *       can no longer serve the request, the read fails with {@code NO_LEADER}. The wait time
+ *       already includes the jitter that the agent adds in {@code ReadOptions}.
  *   <li>The response is built from the current state, filtered by ACLs. If the plan allows caching,
  *       {@link ResponseCache} shares the response among identical requests with the same ACL rules.
  *       This avoids serializing it separately for each of the thousands of queries that one change
@@ -85,6 +86,9 @@ public final class BlockingQueries implements AutoCloseable {
      * current index. It does not apply to stale reads.
      */
     private static final Duration FUTURE_INDEX_TIMEOUT = Duration.ofSeconds(2);
+
+    /** The paths that every blocking query watches, to notice a change of its caller's rules. */
+    private static final List<String> PERMISSIONS = List.of(TokenResolver.SCOPE);
 
     private final StateStore store;
     private final Consensus consensus;
@@ -232,9 +236,7 @@ public final class BlockingQueries implements AutoCloseable {
         if (canServe(request, store.current())) {
             State state = store.current();
             rules = access.caller(state, request).rules();
-            long aclIndex = state.index(TokenResolver.SCOPE);
-            if (Long.compareUnsigned(aclIndex, request.minIndex()) > 0) {
-                // ACLs have changed since the client's last response, so the result may differ.
+            if (Long.compareUnsigned(aclIndex(readPlan, state), request.minIndex()) > 0) {
                 return;
             }
             if (request.consistency() != Consistency.STALE
@@ -248,11 +250,18 @@ public final class BlockingQueries implements AutoCloseable {
         }
         Thread parked = Thread.currentThread();
         int initialAbandonCount = abandonCount.get();
-        var watches = new ArrayList<>(readPlan.watches());
-        watches.add(TokenResolver.SCOPE);
+        StateWatches watches = store.watches();
         try {
-            store.watches().register(watches, parked);
-            while (!hasChanged(request, readPlan, rules)) {
+            while (true) {
+                // A wakeup removes the registration, so register again before checking the state.
+                boolean isTouched = watches.register(readPlan.watches(), parked);
+                watches.register(PERMISSIONS, parked);
+                // Some reads share their index with data that they do not watch. An ACL write must
+                // not end the query because that data has changed.
+                if (hasAccessChanged(request, rules)
+                        || (isTouched && hasHigherIndex(request, readPlan))) {
+                    return;
+                }
                 long remainingNanos = deadlineNanos - System.nanoTime();
                 if (remainingNanos <= 0) {
                     return;
@@ -264,27 +273,44 @@ public final class BlockingQueries implements AutoCloseable {
                 if (abandonCount.get() != initialAbandonCount) {
                     throw ApiException.noLeader();
                 }
-                // A wakeup removes the registration, so register again before checking the state.
-                store.watches().register(watches, parked);
             }
         } finally {
-            store.watches().deregister(watches, parked);
+            watches.deregister(readPlan.watches(), parked);
+            watches.deregister(PERMISSIONS, parked);
         }
     }
 
     /**
-     * Returns whether the query should stop waiting. This is the case if the result's index exceeds
-     * the index in the request, if the caller's ACL rules have changed, or if the query would now
-     * fail.
+     * Returns the index of all ACL data if the read watches that data, and otherwise 0. An agent
+     * that is between two queries for a token thereby notices a change to the token's policies.
+     */
+    private static long aclIndex(ReadPlan readPlan, State state) {
+        return readPlan.watches().contains(TokenResolver.SCOPE)
+                ? state.index(TokenResolver.SCOPE)
+                : 0;
+    }
+
+    /**
+     * Returns whether the caller's ACL rules have changed, or the query would now be rejected.
      *
      * @param rules the caller's ACL rules when the query started
      */
-    private boolean hasChanged(ServerRequest request, ReadPlan readPlan, CompiledPolicy rules) {
+    private boolean hasAccessChanged(ServerRequest request, CompiledPolicy rules) {
+        State state = store.current();
+        try {
+            return !canServe(request, state)
+                    || !access.caller(state, request).rules().equals(rules);
+        } catch (ApiException e) {
+            return true;
+        }
+    }
+
+    /** Returns whether the result's index exceeds the client's, or the query would now fail. */
+    private boolean hasHigherIndex(ServerRequest request, ReadPlan readPlan) {
         try {
             View view =
                     ReadThrottle.run(request, throttle -> new View(request, readPlan, throttle));
-            return !view.caller.rules().equals(rules)
-                    || Long.compareUnsigned(view.index, request.minIndex()) > 0;
+            return Long.compareUnsigned(view.index, request.minIndex()) > 0;
         } catch (ApiException e) {
             return true;
         }
@@ -409,10 +435,15 @@ public final class BlockingQueries implements AutoCloseable {
          */
         @Nullable ApiResponse cachedResponse() {
             ApiResponse cached =
-                    readPlan.cached() ? cache.get(request, caller.rules(), index) : null;
+                    readPlan.cached() ? cache.get(request, caller.rules(), version()) : null;
             return cached == null || cached.content() == null
                     ? cached
                     : cached.withContent(out -> render(rows()).writeTo(out));
+        }
+
+        /** Returns a number that, unlike the index, never returns to that of an older result. */
+        private long version() {
+            return Math.max(index, state.index(ResponseCache.FORGOTTEN));
         }
 
         private ApiResponse render(State visibleState) {
@@ -430,7 +461,7 @@ public final class BlockingQueries implements AutoCloseable {
                 response = response.with(new ApiResponse.QueryMeta(true, 0, true, 0));
             }
             if (readPlan.cached()) {
-                cache.put(request, caller.rules(), index, response);
+                cache.put(request, caller.rules(), version(), response);
             }
             return response;
         }
@@ -448,9 +479,7 @@ public final class BlockingQueries implements AutoCloseable {
             var meta =
                     new ApiResponse.QueryMeta(
                             response.queryMeta().filtered(),
-                            // Include the ACL index, because a permission change can change the
-                            // response.
-                            Math.max(1, Math.max(index, state.index(TokenResolver.SCOPE))),
+                            Math.max(1, Math.max(index, aclIndex(readPlan, state))),
                             knowsLeader,
                             ageMillis);
             if (request.streamed() && content != null) {

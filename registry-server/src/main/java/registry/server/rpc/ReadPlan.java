@@ -13,9 +13,9 @@ import registry.server.state.State;
  * A validated read that can be evaluated against any state.
  *
  * <p>Blocking queries and caching depend on two rules. First, every change of the result touches
- * one of the {@code watches}. Second, {@code index} never decreases, and it increases whenever the
- * result changes. Equal indexes therefore imply equal results, but the index may also increase
- * without a change.
+ * one of the {@code watches}. Second, {@code index} increases whenever the result changes for the
+ * same ACL rules. It may also increase without a change. It decreases only if the deletion that it
+ * reported becomes {@linkplain ResponseCache#FORGOTTEN forgotten}.
  *
  * @param watches the path prefixes whose changes may affect the result; if empty, the read never
  *     blocks

@@ -14,13 +14,20 @@ import registry.rpc.StreamingBody;
 /**
  * A cache of responses, keyed by the request and the {@linkplain CompiledPolicy#fingerprint
  * fingerprint} of the caller's ACL rules. An entry is valid while the index of its {@link ReadPlan}
- * is unchanged. Both requests and responses count toward the size limit in bytes.
+ * and the {@link #FORGOTTEN} index are unchanged. Both requests and responses count toward the size
+ * limit in bytes.
  */
 public final class ResponseCache {
+    /**
+     * The index scope of the newest deletion whose tombstone has expired. The index of a prefix can
+     * then return to that of a cached response that still contains the deleted key.
+     */
+    public static final String FORGOTTEN = "tombstones-reaped";
+
     private record Key(
             RpcRoute route, String name, Map<String, List<String>> params, String fingerprint) {}
 
-    private record Entry(long index, ApiResponse response) {}
+    private record Entry(long version, ApiResponse response) {}
 
     /**
      * The maximum body size of a response that counts as small. This is enough for about a hundred
@@ -47,12 +54,12 @@ public final class ResponseCache {
         entries = new BoundedCache<>(maxBytes);
     }
 
-    @Nullable ApiResponse get(ServerRequest request, CompiledPolicy rules, long index) {
+    @Nullable ApiResponse get(ServerRequest request, CompiledPolicy rules, long version) {
         Entry entry = entries.get(key(request, rules));
-        return entry == null || entry.index != index ? null : entry.response;
+        return entry == null || entry.version != version ? null : entry.response;
     }
 
-    void put(ServerRequest request, CompiledPolicy rules, long index, ApiResponse response) {
+    void put(ServerRequest request, CompiledPolicy rules, long version, ApiResponse response) {
         long bytes = request.heapBytes() + rules.fingerprint().length() + response.body().length;
         // The body is not part of the key, so a query with a body is never cached.
         if (bytes <= maxEntryBytes && !request.route().has(RouteFlag.QUERY_BODY)) {
@@ -60,7 +67,7 @@ public final class ResponseCache {
                     response.content() == null
                             ? response
                             : response.withContent(LARGE_BODY_PLACEHOLDER);
-            entries.put(key(request, rules), new Entry(index, cached), bytes);
+            entries.put(key(request, rules), new Entry(version, cached), bytes);
         }
     }
 

@@ -39,11 +39,16 @@ public final class StateWatches {
         this.wake = wake;
     }
 
-    /** Registers the waiter under each prefix. Idempotent. */
-    public synchronized void register(Collection<String> prefixes, Thread waiter) {
+    /**
+     * Registers the waiter under each prefix. Returns false if it was still registered under all of
+     * them, which means that no commit has touched them since the last call.
+     */
+    public synchronized boolean register(Collection<String> prefixes, Thread waiter) {
+        boolean isAdded = false;
         for (String prefix : prefixes) {
-            buckets.computeIfAbsent(prefix, first -> new HashSet<>()).add(waiter);
+            isAdded |= buckets.computeIfAbsent(prefix, first -> new HashSet<>()).add(waiter);
         }
+        return isAdded;
     }
 
     public synchronized void deregister(Collection<String> prefixes, Thread waiter) {

@@ -219,6 +219,19 @@ final class AclEndpointTest {
     }
 
     @Test
+    void queryForExpandedTokenReturnsAfterItsPolicyHasChanged() {
+        String id = policy("app", READ_APP).path("ID").asText();
+        String accessor = accessor(create(token("", policies("app"))));
+        String route = "GET /v1/acl/token/";
+        long index = test.index(route, accessor, "token=root", "expanded");
+
+        policy(id, "app", "");
+
+        var query = test.startBlockingQuery(route, accessor, index, "token=root", "expanded");
+        assertThat(TestServer.get(query).body()).asString(UTF_8).doesNotContain("app/");
+    }
+
+    @Test
     void tokenLinksReflectPolicyRenameAndDeletion() {
         String id = policy("app", READ_APP).path("ID").asText();
         JsonNode token = create(token("", policies("app")));

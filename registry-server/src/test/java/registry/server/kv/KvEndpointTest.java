@@ -77,18 +77,19 @@ class KvEndpointTest {
     }
 
     @Test
-    void prefixIndexDoesNotDecreaseWhenTombstonesAreReaped() {
+    void deletedKeyStaysAbsentWhenPrefixReturnsToIndexOfCachedResponse() {
         test.put("a/1", "1");
         test.put("a/2", "1");
-        test.kv(Verb.DELETE, "a/2", "", 0, 0);
+        assertThat(test.index("GET /v1/kv/", "a/", "recurse")).isEqualTo(2);
+        test.kv(Verb.DELETE, "a/1", "", 0, 0);
         test.put("b", "1");
-        assertThat(test.index("GET /v1/kv/", "a/", "recurse")).isEqualTo(3);
         test.nanos.addAndGet(Duration.ofMinutes(14).toNanos());
         test.members.put("x", "", 0, MembershipView.State.LEAVING);
         test.nanos.addAndGet(Duration.ofMinutes(2).toNanos());
         test.members.put("x", "", 0, MembershipView.State.LEAVING);
         org.awaitility.Awaitility.await().until(() -> test.consensus.index() == 5);
-        assertThat(test.index("GET /v1/kv/", "a/", "recurse")).isEqualTo(3);
+        assertThat(test.index("GET /v1/kv/", "a/", "recurse")).isEqualTo(2);
+        assertThat(test.list("GET /v1/kv/", "a/", "Key", "recurse")).containsExactly("a/2");
         assertThat(test.index("GET /v1/kv/", "", "recurse")).isEqualTo(4);
     }
 }

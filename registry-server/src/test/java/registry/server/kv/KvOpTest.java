@@ -46,10 +46,10 @@ class KvOpTest {
     }
 
     @Test
-    void reapsOnlyExpiredTombstonesAndKeepsThePrefixIndex() {
-        List.of("a/kept", "a/old", "new").forEach(key -> write(Verb.SET, key, null));
+    void reapsOnlyExpiredTombstonesAndLowersOnlyTheirPrefixIndexes() {
+        List.of("a/kept", "a/old", "b/kept", "new").forEach(key -> write(Verb.SET, key, null));
         write(Verb.DELETE, "a/old", null);
-        long prefixIndex = state.index();
+        assertThat(KvTable.treeIndex(state, "a/")).isEqualTo(state.index());
         now++;
         write(Verb.DELETE, "new", null);
 
@@ -59,7 +59,8 @@ class KvOpTest {
         apply(new KvOp.Reap(TOMBSTONE_TTL_MILLIS));
 
         assertThat(state.table(KvTable.TOMBSTONES).rows()).containsOnlyKeys("new");
-        assertThat(KvTable.treeIndex(state, "a/")).isEqualTo(prefixIndex);
+        assertThat(KvTable.treeIndex(state, "a/")).isEqualTo(KvTable.keyIndex(state, "a/kept"));
+        assertThat(KvTable.treeIndex(state, "b/")).isEqualTo(KvTable.keyIndex(state, "b/kept"));
     }
 
     @Test
