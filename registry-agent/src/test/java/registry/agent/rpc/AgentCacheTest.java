@@ -14,6 +14,8 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.AnyDatacenter;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
@@ -80,6 +82,61 @@ class AgentCacheTest {
         cache.put(client, site, WEB, site.call(WEB));
 
         assertThat(read(WEB).lastContactMillis()).isLessThan(60_000);
+    }
+
+    /** The index of a whole table advances without ending the query that refreshes the entry. */
+    @Test
+    void queryWithHigherIndexThanEntryBlocksUntilResultChanges() {
+        long index = read(WEB).index();
+        awaitWakeUp().until(() -> site.pendingCount() == 1);
+        site.advanceIndex();
+
+        CompletableFuture<ApiResponse> blocked = block(WEB, index + 1);
+        site.set("[a]");
+
+        assertThat(blocked.join().body()).asString(UTF_8).isEqualTo("[a]");
+    }
+
+    @Test
+    void adoptsHigherIndexOfReadThatBypassedCache() throws InterruptedException {
+        long index = read(WEB).index();
+        awaitWakeUp().until(() -> site.pendingCount() == 1);
+        site.advanceIndex();
+
+        cache.put(client, site, WEB, site.call(WEB));
+
+        assertThat(read(WEB).index()).isEqualTo(index + 1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, -1})
+    void queryEndsWhenPermissionsChangeBodyWithoutHigherIndex(int indexChange) {
+        long index = read(WEB).index();
+        awaitWakeUp().until(() -> site.pendingCount() == 1);
+        CompletableFuture<ApiResponse> blocked = block(WEB, index);
+
+        site.changePermissions("[a]", index + indexChange);
+
+        awaitWakeUp().until(blocked::isDone);
+        assertThat(blocked.join().body()).asString(UTF_8).isEqualTo("[a]");
+    }
+
+    @Test
+    void queryForAnyDatacenterReturnsForLowerIndexOfAnotherDatacenter() {
+        ServerRequest any = WEB.in(AnyDatacenter.NAME);
+        long index = read(any).index();
+
+        assertThat(block(any, index + 1)).isDone();
+    }
+
+    /** Starts a blocking query, and returns when it has ended or waits in the cache. */
+    private CompletableFuture<ApiResponse> block(ServerRequest request, long index) {
+        var result = new CompletableFuture<ApiResponse>();
+        ServerRequest query = request.waiting(index, Duration.ofMinutes(5));
+        Thread thread = Thread.ofVirtual().start(() -> result.complete(read(query)));
+        awaitWakeUp()
+                .until(() -> result.isDone() || thread.getState() == Thread.State.TIMED_WAITING);
+        return result;
     }
 
     @Test

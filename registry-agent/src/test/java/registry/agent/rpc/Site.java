@@ -30,6 +30,7 @@ final class Site implements ServerClient {
 
     int pendingCount;
     private boolean onlyHealthChanged;
+    private int permissionChanges;
 
     synchronized void set(String newInstances) {
         instances = newInstances;
@@ -44,6 +45,19 @@ final class Site implements ServerClient {
         onlyHealthChanged = true;
     }
 
+    /** Advances the index without waking a query, as a change to another service can. */
+    synchronized void advanceIndex() {
+        index++;
+    }
+
+    /** Changes the result and ends the open queries, whatever the new index is. */
+    synchronized void changePermissions(String visibleInstances, long newIndex) {
+        instances = visibleInstances;
+        index = newIndex;
+        permissionChanges++;
+        notifyAll();
+    }
+
     synchronized void setUnreachable(boolean value) {
         unreachable = value;
         notifyAll();
@@ -56,8 +70,11 @@ final class Site implements ServerClient {
     @Override
     public synchronized ApiResponse call(ServerRequest request) throws InterruptedException {
         pendingCount++;
+        int permissions = permissionChanges;
         try {
-            while (!unreachable && request.minIndex() >= index) {
+            while (!unreachable
+                    && permissions == permissionChanges
+                    && request.minIndex() >= index) {
                 do {
                     wait();
                 } while (onlyHealthChanged && request.route() == CatalogEndpoint.SERVICE);
