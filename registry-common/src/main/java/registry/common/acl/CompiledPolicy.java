@@ -4,13 +4,11 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
-import java.util.stream.Stream;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Strings;
 import registry.common.util.Sha256;
@@ -119,9 +117,10 @@ public final class CompiledPolicy {
      * for ACL management.
      */
     public boolean allowsPrefix(Permission permission) {
-        return rulesFor(permission.resource())
-                        .underPrefix(permission.name())
-                        .allMatch(rule -> rule.access().includes(permission.access()))
+        return !rulesFor(permission.resource())
+                        .anyUnderPrefix(
+                                permission.name(),
+                                rule -> !rule.access().includes(permission.access()))
                 || allowWithWarning(permission, true);
     }
 
@@ -139,8 +138,8 @@ public final class CompiledPolicy {
      */
     public boolean grantsAnyWithPrefix(Permission permission) {
         return rulesFor(permission.resource())
-                .underPrefix(permission.name())
-                .anyMatch(rule -> rule.access().includes(permission.access()));
+                .anyUnderPrefix(
+                        permission.name(), rule -> rule.access().includes(permission.access()));
     }
 
     /**
@@ -166,7 +165,7 @@ public final class CompiledPolicy {
         if (result == null) {
             MessageDigest digest = Sha256.newDigest();
             for (ResourceRules rules : resources) {
-                new TreeMap<>(rules.exact()).values().forEach(rule -> digest.update(encode(rule)));
+                rules.exact().values().forEach(rule -> digest.update(encode(rule)));
                 rules.prefixes().values().forEach(rule -> digest.update(encode(rule)));
             }
             result = HexFormat.of().formatHex(digest.digest());
@@ -199,9 +198,10 @@ public final class CompiledPolicy {
         return fingerprint().hashCode();
     }
 
-    private record ResourceRules(Map<String, Rule> exact, NavigableMap<String, Rule> prefixes) {
+    private record ResourceRules(
+            NavigableMap<String, Rule> exact, NavigableMap<String, Rule> prefixes) {
         ResourceRules() {
-            this(new HashMap<>(), new TreeMap<>());
+            this(new TreeMap<>(), new TreeMap<>());
         }
 
         void add(Rule rule) {
@@ -234,14 +234,25 @@ public final class CompiledPolicy {
             return candidate;
         }
 
-        /** Returns all rules that can apply to names with this prefix. */
-        Stream<Rule> underPrefix(String prefix) {
-            return Stream.of(
-                            Stream.of(longestPrefixRule(prefix)),
-                            prefixes.tailMap(prefix).values().stream()
-                                    .takeWhile(rule -> rule.name().startsWith(prefix)),
-                            exact.values().stream().filter(rule -> rule.name().startsWith(prefix)))
-                    .flatMap(rules -> rules);
+        /** Returns whether any rule that can apply to names with this prefix passes the test. */
+        boolean anyUnderPrefix(String prefix, Predicate<Rule> test) {
+            return test.test(longestPrefixRule(prefix))
+                    || anyStartingWith(prefixes, prefix, test)
+                    || anyStartingWith(exact, prefix, test);
+        }
+
+        private static boolean anyStartingWith(
+                NavigableMap<String, Rule> rules, String prefix, Predicate<Rule> test) {
+            // A stream would first count all entries of the tail map.
+            for (Rule rule : rules.tailMap(prefix).values()) {
+                if (!rule.name().startsWith(prefix)) {
+                    break;
+                }
+                if (test.test(rule)) {
+                    return true;
+                }
+            }
+            return false;
         }
     }
 }

@@ -189,6 +189,12 @@ final class CompiledPolicyTest {
             assertThat(compiled.allowsPrefix(new Permission(Resource.KEY, required, name)))
                     .as("%s below %s of %s, default %s", required, name, rules, allowed)
                     .isEqualTo(everywhere);
+            boolean anywhere =
+                    names(name, 4)
+                            .anyMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);
+            assertThat(compiled.grantsAnyWithPrefix(new Permission(Resource.KEY, required, name)))
+                    .as("%s anywhere below %s of %s, default %s", required, name, rules, allowed)
+                    .isEqualTo(anywhere);
         }
     }
 
