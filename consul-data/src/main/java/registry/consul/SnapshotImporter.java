@@ -89,7 +89,11 @@ final class SnapshotImporter {
         CatalogRegistration registration = ConsulStructMapper.registration(row);
         long created = row.path("CreateIndex").longValue();
         long modified = row.path("ModifyIndex").longValue();
-        Node node = registration.toNode(datacenter).withIndexes(created, modified);
+        // The snapshots of Consul 1.7 omit the indexes of nodes.
+        Node node =
+                registration
+                        .toNode(datacenter)
+                        .withIndexes(created == 0 ? state.index() : created, modified);
         if (nodes.add(Keys.fold(node.node()))) {
             state.put(CatalogTable.NODES, node);
         }

@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.zip.GZIPInputStream;
@@ -22,11 +23,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.Node;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.acl.ReplicatedAclTable;
+import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 
 /**
@@ -79,6 +82,18 @@ class ConsulStateTest {
     }
 
     @Test
+    void nodeWithoutCreateIndexGetsIndexOfSnapshot() throws IOException {
+        var importer = new SnapshotImporter(42, "dc1", new HashMap<>());
+        for (String node : List.of("{\"Node\":\"a\"}", "{\"Node\":\"b\",\"CreateIndex\":7}")) {
+            importer.add(MessageType.REGISTER.ordinal(), Json.tree(node.getBytes(UTF_8)));
+        }
+
+        assertThat(importer.state().table(CatalogTable.NODES).rows().values())
+                .extracting(Node::createIndex)
+                .containsExactly(42L, 7L);
+    }
+
+    @Test
     void importsFromRaftLogWithoutSnapshot() throws Exception {
         Path data = ConsulFiles.dataDir("plain", dir);
         try (var snapshots = Files.list(data.resolve("raft/snapshots"))) {
@@ -113,6 +128,9 @@ class ConsulStateTest {
                         });
                 assertThat(test.state().index(ReplicatedAclTable.IMPORTED)).isPositive();
                 String management = "token=11111111-2222-4333-8444-555555555555";
+                var key = test.get("GET /v1/kv/", "app/config/flags", management);
+                assertThat(key.index())
+                        .isEqualTo(Json.tree(key.body()).at("/0/ModifyIndex").asLong());
                 for (var request :
                         Map.of(
                                         "tokens", "GET /v1/acl/tokens",
