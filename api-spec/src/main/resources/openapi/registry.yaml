@@ -4658,7 +4658,7 @@ components:
         Node: {type: string}
         CheckID:
           type: string
-          description: ID of the check. Empty if a service instance was registered or deregistered. The reserved ID `_leader_election` means that `Node` was elected leader. The reserved ID `_cluster_leader` changes to `critical` at the start of a period without a leader, and to `passing` at its end. The reserved ID `_service_state` means that the state of `ServiceName` in the health summary changed. No check can be registered with these IDs.
+          description: ID of the check. Empty if a service instance was registered or deregistered. The reserved ID `_leader_election` means that `Node` was elected leader, other than by a leadership transfer. The reserved ID `_cluster_leader` changes to `critical` at the start of a period without a leader, and to `passing` at its end. The reserved ID `_service_state` means that the state of `ServiceName` in the health summary changed. No check can be registered with these IDs.
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}

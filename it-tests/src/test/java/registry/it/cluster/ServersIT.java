@@ -141,11 +141,7 @@ final class ServersIT {
                     assertThat(list.lines()).hasSize(4);
                     assertThat(list).containsPattern(leaderRow);
                 });
-        String id = JSON.readTree(getBody(next, "/v1/agent/self")).at("/Config/NodeID").asText();
-        await().untilAsserted(() -> {
-            next.cli("operator", "raft", "transfer-leader", "-id=" + id);
-            assertThat(cluster.leader()).contains(next);
-        });
+        long transferTerm = transferLeadership(next);
         await().untilAsserted(() ->
                 assertThat(getBody(leader, "/v1/operator/autopilot/health"))
                         .contains("\"FailureTolerance\":1"));
@@ -163,6 +159,26 @@ final class ServersIT {
         assertThat(voters(next)).isEqualTo(addresses(initialServersExcept(dead)));
         dead.restart();
         awaitVoters(initialServers());
+        // FailoverIT verifies that the history records the election after a crash.
+        assertThat(electionTerms(next)).doesNotContain(transferTerm);
+    }
+
+    /** Makes the server the leader, and returns its term. */
+    private static long transferLeadership(Node target) throws Exception {
+        String id = target.getJson("/v1/agent/self").at("/Config/NodeID").asText();
+        await().untilAsserted(() -> {
+            target.cli("operator", "raft", "transfer-leader", "-id=" + id);
+            assertThat(cluster.leader()).contains(target);
+        });
+        return target.getJson("/v1/agent/self").at("/Stats/raft/term").asLong();
+    }
+
+    private static List<Long> electionTerms(Node node) throws Exception {
+        return node.getJson("/v1/health/history?elections&check=_leader_election")
+                .valueStream()
+                .filter(change -> change.path("CheckID").asText().equals("_leader_election"))
+                .map(change -> Long.valueOf(change.path("Output").asText().replace("term ", "")))
+                .toList();
     }
 
     @Test

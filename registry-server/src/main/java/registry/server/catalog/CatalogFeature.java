@@ -74,9 +74,12 @@ public final class CatalogFeature implements Feature {
                 new LeaderTask(
                         "elections",
                         term -> {
-                            // In a single-server cluster, the server elects itself at every start,
-                            // so such elections are not recorded in the health history.
-                            if (lastTerm.get() != term && server.consensus().peers().size() > 1) {
+                            // The health summary treats frequent elections as a problem, so the
+                            // routine ones are not recorded: a single server elects itself at
+                            // every start, and a leader transfers leadership before it stops.
+                            if (lastTerm.get() != term
+                                    && server.consensus().peers().size() > 1
+                                    && !server.consensus().wasTransferred(term)) {
                                 server.internalProposer()
                                         .propose(
                                                 new CatalogOp.RecordElection(

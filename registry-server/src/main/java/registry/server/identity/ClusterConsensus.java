@@ -216,6 +216,11 @@ public final class ClusterConsensus implements Consensus {
         voters.transfer(requireLeader(), id);
     }
 
+    @Override
+    public boolean wasTransferred(long term) {
+        return queryRaft(node -> node.wasTransferred(term), false);
+    }
+
     private JraftNode requireLeader() {
         JraftNode node = driver.raft();
         if (node == null || !node.isLeader()) {

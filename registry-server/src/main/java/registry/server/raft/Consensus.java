@@ -183,6 +183,15 @@ public interface Consensus extends AutoCloseable {
     void transferLeadership(String id);
 
     /**
+     * Returns whether the previous leader transferred its leadership to this server.
+     *
+     * @param term the term in which this server is the leader
+     */
+    default boolean wasTransferred(long term) {
+        return false;
+    }
+
+    /**
      * Prepares for a graceful leave by transferring leadership if this server is the leader. Blocks
      * until another server is the leader, but for no more than five seconds.
      */

@@ -97,6 +97,9 @@ public final class JraftNode implements AutoCloseable {
      */
     private final Semaphore largeCommandPermits = new Semaphore(MAX_PENDING_LARGE_BYTES, true);
 
+    /** The term that the last leadership transfer to this server started, or 0. */
+    private volatile long transferTerm;
+
     private volatile boolean closed;
 
     /**
@@ -147,10 +150,14 @@ public final class JraftNode implements AutoCloseable {
                         listener);
         storage.hardState().onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
         storage.hardState().onElection(listener::electionStarted);
-        connections.filterRequests(request ->
-                (request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest)
-                        ? mayVote.getAsBoolean() && !leadsAlone()
-                        : haltOnConflict(request, onFatalError));
+        connections.filterRequests(request -> {
+            if (request instanceof TimeoutNowRequest transfer) {
+                transferTerm = transfer.getTerm() + 1;
+            }
+            return (request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest)
+                    ? mayVote.getAsBoolean() && !leadsAlone()
+                    : haltOnConflict(request, onFatalError);
+        });
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
         RaftTimers.register(
@@ -373,6 +380,11 @@ public final class JraftNode implements AutoCloseable {
         }
         log.debug("leadership transfer started: target={}", id.isEmpty() ? "any" : id);
         return true;
+    }
+
+    /** Implements {@link Consensus#wasTransferred}. */
+    public boolean wasTransferred(long term) {
+        return term == transferTerm;
     }
 
     public SortedMap<String, String> stats() {
