@@ -48,7 +48,7 @@ final class ControllerDrainTest extends ControllerFixture {
                 """;
         registry.putRaw("web", "w1", entry.formatted(1, "c", "passing"));
         registry.putRaw("web", "w2", entry.formatted(2, "c", "warning"));
-        start(web("health: warning"));
+        start(web("health: warning\non_empty: drop"));
         awaitServing(20001, 20002);
         await().untilAsserted(() ->
                 assertThat(file()).contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));

@@ -1,5 +1,7 @@
 package registry.haproxy.catalog;
 
+import static java.util.Objects.requireNonNullElse;
+
 import java.net.InetAddress;
 import java.time.Duration;
 import java.time.Instant;
@@ -11,47 +13,30 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
-import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.AnyDatacenter;
+import registry.haproxy.config.ControllerConfig.Retention;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * The last known instances of one service, and the rules that decide which of them HAProxy serves.
- *
- * <p>Healthy instances are always served. An instance in maintenance is served as draining until
- * the service's {@code drain} time has passed.
- *
- * <p>If a response contains no healthy or draining instance, the previous instances may stay in
- * service for up to the {@code on_empty} time. The following rules decide which of them are kept:
- *
- * <ol>
- *   <li>An instance that is still registered but failing is kept.
- *   <li>If the response's index is lower than the previous one, the registry has probably lost
- *       data. Instances that are missing from the response are then kept too.
- *   <li>If the index has not gone backward and the response has no failing instance either, the
- *       instances were deregistered. They are kept only for a short grace period.
- *   <li>An instance is dropped immediately if it no longer matches the service's selectors, or if
- *       another service now uses its address.
- * </ol>
- *
- * <p>This class is not thread-safe.
+ * The last known instances of one service, and the decision which of them HAProxy serves. It
+ * implements "When no instance is healthy" in {@code docs/concepts/haproxy.md}. Not thread-safe.
  */
 final class CachedService {
+    /** The time within which checks that fail one after another count as failing together. */
+    private static final Duration FAILURE_WINDOW = Duration.ofMinutes(1);
+
     /**
-     * How long the last instances of a service are still served after they are deregistered.
-     *
-     * <p>This period also defines the last instances: they are the instances that were seen within
-     * this period before the service became empty. They are collected from several responses,
-     * because a mass deregistration usually spans more than one.
+     * The time within which registrations and deregistrations count as one change. A change of
+     * several instances usually spans several responses.
      */
-    private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
+    private static final Duration REGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /**
      * The value of {@code index} after the registry has probably lost data. It is set when a
-     * response has no healthy or draining instance and its index is lower than the previous one.
+     * response has no healthy instance and its index is lower than the previous one.
      *
      * <p>Indexes are compared as unsigned numbers, so this value is higher than any real index.
      * Each later empty response therefore also counts as data loss and is not mistaken for a
@@ -78,18 +63,74 @@ final class CachedService {
     Map<String, HostAddresses> resolved = Map.of();
 
     private final boolean restored;
-    private List<DesiredServer> lastGood = List.of();
-    private final Map<Endpoint, Instant> drainingSince = new HashMap<>();
-    private final Map<Endpoint, RecentInstance> recent = new LinkedHashMap<>();
+    private Map<Endpoint, KnownInstance> known = new LinkedHashMap<>();
     private List<SkippedInstance> skipped = List.of();
     private Set<String> unresolved = Set.of();
+
+    /** The time since which no instance has been healthy, or null if one is. */
     private @Nullable Instant emptySince;
-    private @Nullable Instant deregisteredSince;
+
+    /** Whether the last response had any instance, even a failing or draining one. */
+    private boolean isRegistered = true;
+
     private long index;
     private @Nullable Instant lastResponseAt;
     private @Nullable String error;
 
-    private record RecentInstance(DesiredServer instance, Instant lastSeenAt) {}
+    /** An instance that is or was healthy or draining. */
+    private static final class KnownInstance {
+        final Instant knownSince;
+        DesiredServer server;
+        @Nullable Instant drainingSince;
+
+        /** The time at which it stopped being healthy or draining, or null if it still is. */
+        @Nullable Instant leftAt;
+
+        /** The time since which the responses have not listed it at all. */
+        @Nullable Instant missingSince;
+
+        /** Whether it has failed a check since it was last healthy or draining. */
+        boolean hasFailed;
+
+        KnownInstance(DesiredServer server, Instant knownSince) {
+            this.server = server;
+            this.knownSince = knownSince;
+        }
+
+        void onListed(DesiredServer listed, Instant now) {
+            server = listed;
+            drainingSince = listed.draining() ? requireNonNullElse(drainingSince, now) : null;
+            leftAt = null;
+            missingSince = null;
+            hasFailed = false;
+        }
+
+        void onLeft(boolean isFailing, Instant now) {
+            leftAt = requireNonNullElse(leftAt, now);
+            missingSince = isFailing ? null : requireNonNullElse(missingSince, now);
+            hasFailed |= isFailing;
+        }
+
+        boolean hasDrained(ServiceConfig config, Instant now) {
+            return drainingSince != null
+                    && !now.isBefore(drainingSince.plus(config.retention().drain()));
+        }
+
+        /**
+         * Returns whether another service's instance with the same address has replaced this one,
+         * as opposed to being a second name of the same process.
+         */
+        boolean isReplacedBy(@Nullable KnownInstance other) {
+            if (leftAt == null || other == null || other.leftAt != null) {
+                return false;
+            }
+            // A check notices a dead process late, so its successor can appear before the failure.
+            return !other.knownSince.isBefore(leftAt)
+                    || (other.knownSince.isAfter(leftAt.minus(FAILURE_WINDOW))
+                            && other.knownSince.isAfter(
+                                    knownSince.plus(REGISTRATION_GRACE_PERIOD)));
+        }
+    }
 
     /** The persisted form of a service. */
     record Saved(
@@ -124,44 +165,35 @@ final class CachedService {
      */
     boolean applyResponse(HealthResponse response, long newIndex, Instant now) {
         boolean isFirst = lastResponseAt == null;
-        if (emptySince == null) {
-            lastGood.forEach(
-                    instance -> recent.put(instance.endpoint(), new RecentInstance(instance, now)));
-        } else if (isDeregistered(now)) {
-            lastGood = List.of();
-        }
-        recent.values()
-                .removeIf(entry ->
-                        entry.lastSeenAt().plus(DEREGISTRATION_GRACE_PERIOD).isBefore(now)
-                                && !response.failing().contains(entry.instance().endpoint()));
         lastResponseAt = now;
         error = null;
         skipped = response.skipped();
         unresolved = response.unresolved();
+
+        known.values().removeIf(instance -> isDeregistered(instance, now));
+        Map<Endpoint, KnownInstance> updated = new LinkedHashMap<>();
+        for (DesiredServer server : response.instances()) {
+            var instance = known.getOrDefault(server.endpoint(), new KnownInstance(server, now));
+            instance.onListed(server, now);
+            updated.put(server.endpoint(), instance);
+        }
+        known.forEach((endpoint, instance) -> {
+            boolean isFailing = response.failing().contains(endpoint);
+            if (!updated.containsKey(endpoint)
+                    && (isFailing || !response.unselected().contains(endpoint))) {
+                instance.onLeft(isFailing, now);
+                updated.put(endpoint, instance);
+            }
+        });
+        known = updated;
+
         // A lower index means that the registry was restored from a snapshot or replaced.
+        // ServiceWatch has ruled out that it is caused by a missing permission.
         boolean indexWentBackward =
                 Long.compareUnsigned(newIndex, index) < 0 && !isOtherDatacenter(newIndex);
-        index = indexWentBackward && response.instances().isEmpty() ? DATA_LOST_INDEX : newIndex;
-        if (!response.instances().isEmpty()) {
-            response.instances().forEach(instance -> recent.remove(instance.endpoint()));
-            lastGood = response.instances();
-            emptySince = null;
-            deregisteredSince = null;
-            return isFirst;
-        }
-        if (emptySince == null) {
-            emptySince = now;
-            lastGood = recent.values().stream().map(RecentInstance::instance).toList();
-        }
-        if (indexWentBackward || !response.failing().isEmpty()) {
-            deregisteredSince = null;
-        } else if (deregisteredSince == null) {
-            deregisteredSince = now;
-        }
-        retain(endpoint ->
-                response.failing().contains(endpoint)
-                        || ((indexWentBackward || deregisteredSince != null)
-                                && !response.unselected().contains(endpoint)));
+        index = indexWentBackward && !response.hasHealthy() ? DATA_LOST_INDEX : newIndex;
+        emptySince = response.hasHealthy() ? null : requireNonNullElse(emptySince, now);
+        isRegistered = !response.instances().isEmpty() || !response.failing().isEmpty();
         return isFirst;
     }
 
@@ -174,46 +206,29 @@ final class CachedService {
     }
 
     /**
-     * Keeps only the instances whose address satisfies {@code kept}, and returns whether any
-     * instance was removed.
+     * Forgets the instances whose address a service with another name has taken, and returns
+     * whether there were any.
      */
-    private boolean retain(Predicate<Endpoint> kept) {
-        int before = lastGood.size();
-        lastGood = lastGood.stream().filter(instance -> kept.test(instance.endpoint())).toList();
-        return lastGood.size() < before;
-    }
-
-    /**
-     * Drops the last known instances whose addresses are now used by the service {@code other}, and
-     * returns whether any were dropped. Instances are dropped only if all of these conditions hold:
-     *
-     * <ul>
-     *   <li>This service has no healthy or draining instance.
-     *   <li>{@code other} has at least one healthy or draining instance.
-     *   <li>The two services have different names in the catalog.
-     * </ul>
-     */
-    boolean dropAddressesUsedBy(CachedService other) {
-        return emptySince != null
-                && !lastGood.isEmpty()
-                && other.emptySince == null
-                && !name().equals(other.name())
-                && retain(endpoint ->
-                        other.lastGood.stream()
-                                .noneMatch(instance -> instance.endpoint().equals(endpoint)));
+    boolean dropAddressesTakenBy(CachedService other) {
+        return !name().equals(other.name())
+                && known.values()
+                        .removeIf(each ->
+                                each.leftAt != null
+                                        && each.isReplacedBy(
+                                                other.known.get(each.server.endpoint())));
     }
 
     private String name() {
         return service == null ? query : service.service();
     }
 
-    /**
-     * Returns whether all instances of the service have been deregistered for longer than {@link
-     * #DEREGISTRATION_GRACE_PERIOD}.
-     */
-    private boolean isDeregistered(Instant now) {
-        return deregisteredSince != null
-                && deregisteredSince.plus(DEREGISTRATION_GRACE_PERIOD).isBefore(now);
+    private boolean isMissingWithoutDataLoss(KnownInstance instance) {
+        return instance.missingSince != null && index != DATA_LOST_INDEX;
+    }
+
+    private boolean isDeregistered(KnownInstance instance, Instant now) {
+        return isMissingWithoutDataLoss(instance)
+                && now.minus(REGISTRATION_GRACE_PERIOD).isAfter(instance.missingSince);
     }
 
     void recordFailure(String reason) {
@@ -225,60 +240,53 @@ final class CachedService {
     }
 
     /**
-     * Returns the last known instances. Unlike {@link #instances}, this method does not filter out
-     * expired instances. An instance expires when the drain time, the {@code on_empty} time or the
-     * deregistration grace period has passed.
+     * Returns the healthy and draining instances and, if none is healthy, those that the default
+     * {@code on_empty} keeps.
      */
-    List<DesiredServer> lastGood() {
-        return lastGood;
+    private Stream<KnownInstance> candidates(Instant now) {
+        return known.values().stream()
+                .filter(instance -> instance.leftAt == null || isLastResort(instance, now));
     }
 
-    /**
-     * Returns the instances to serve, or an empty optional if they are not known yet. Instances
-     * whose drain time has passed are excluded. The list is empty once the service has had no
-     * healthy or draining instance for the time that {@code on_empty} allows. It is also empty if
-     * the last instances were deregistered and {@link #DEREGISTRATION_GRACE_PERIOD} has passed.
-     */
-    Optional<List<DesiredServer>> instances(ServiceConfig service, Instant now) {
-        if (!isKnown()) {
-            return Optional.empty();
-        }
-        if ((emptySince != null && !now.isBefore(emptySince.plus(service.retention().onEmpty())))
-                || isDeregistered(now)) {
-            return Optional.of(List.of());
-        }
-        List<DesiredServer> instances = new ArrayList<>();
-        Set<Endpoint> draining = new HashSet<>();
-        for (DesiredServer instance : lastGood) {
-            if (!instance.draining()) {
-                instances.add(instance);
-                continue;
-            }
-            draining.add(instance.endpoint());
-            drainingSince.putIfAbsent(instance.endpoint(), now);
-            if (!isExpired(instance.endpoint(), service, now)) {
-                instances.add(instance);
-            }
-        }
-        drainingSince.keySet().retainAll(draining);
-        return Optional.of(List.copyOf(instances));
+    private boolean isLastResort(KnownInstance instance, Instant now) {
+        return emptySince != null
+                && !emptySince.minus(FAILURE_WINDOW).isAfter(instance.leftAt)
+                && !isDeregistered(instance, now)
+                && !(isRegistered && isMissingWithoutDataLoss(instance));
     }
 
-    /** Returns the addresses of the instances whose drain time has passed. */
-    private Set<Endpoint> expired(ServiceConfig service, Instant now) {
-        return drainingSince.keySet().stream()
-                .filter(endpoint -> isExpired(endpoint, service, now))
-                .collect(Collectors.toUnmodifiableSet());
+    /** Returns the instances to serve if the service's settings did not limit them. */
+    List<DesiredServer> lastKnown(Instant now) {
+        return candidates(now).map(instance -> instance.server).toList();
     }
 
-    private boolean isExpired(Endpoint endpoint, ServiceConfig service, Instant now) {
-        Instant since = drainingSince.get(endpoint);
-        return since != null && !now.isBefore(since.plus(service.retention().drain()));
+    /** Returns the candidates that {@code on_empty} allows, even if their drain time has passed. */
+    private Stream<KnownInstance> allowed(ServiceConfig config, Instant now) {
+        Retention retention = config.retention();
+        boolean keeps = emptySince != null && now.isBefore(emptySince.plus(retention.onEmpty()));
+        return candidates(now)
+                .filter(instance ->
+                        instance.leftAt == null
+                                || (keeps && !(instance.hasFailed && retention.dropsCritical())));
+    }
+
+    /** Returns the instances to serve, or an empty optional if they are not known yet. */
+    Optional<List<DesiredServer>> instances(ServiceConfig config, Instant now) {
+        return isKnown() ? Optional.of(view(config, now).instances()) : Optional.empty();
     }
 
     DesiredState.View view(ServiceConfig config, Instant now) {
-        List<DesiredServer> instances = instances(config, now).orElse(List.of());
-        boolean stale = !instances.isEmpty() && (emptySince != null || lastResponseAt == null);
+        List<DesiredServer> instances = new ArrayList<>();
+        Set<Endpoint> drained = new HashSet<>();
+        boolean stale = false;
+        for (KnownInstance instance : allowed(config, now).toList()) {
+            if (instance.hasDrained(config, now)) {
+                drained.add(instance.server.endpoint());
+            } else {
+                instances.add(instance.server);
+                stale |= instance.leftAt != null || lastResponseAt == null;
+            }
+        }
         String reason =
                 error == null && stale && index == DATA_LOST_INDEX
                         ? "the registry may have lost data: the query returned no healthy "
@@ -287,8 +295,8 @@ final class CachedService {
         return new DesiredState.View(
                 config,
                 isKnown(),
-                instances,
-                expired(config, now),
+                List.copyOf(instances),
+                Set.copyOf(drained),
                 skipped,
                 unresolved,
                 lastResponseAt,
@@ -296,48 +304,52 @@ final class CachedService {
                 stale);
     }
 
-    Saved save() {
+    Saved save(Instant now) {
         Map<String, List<String>> addresses = new HashMap<>();
         resolved.forEach((host, known) ->
                 addresses.put(
                         host, known.current().stream().map(InetAddress::getHostAddress).toList()));
         List<SavedInstance> instances =
-                deregisteredSince == null ? lastGood.stream().map(this::save).toList() : List.of();
+                (service == null ? candidates(now) : allowed(service, now))
+                        .filter(instance -> !isMissingWithoutDataLoss(instance))
+                        .filter(instance -> instance.leftAt == null || !instance.server.draining())
+                        .map(CachedService::save)
+                        .toList();
         return new Saved(query, index, emptySince, addresses, instances);
     }
 
-    private SavedInstance save(DesiredServer instance) {
+    private static SavedInstance save(KnownInstance instance) {
+        DesiredServer server = instance.server;
         return new SavedInstance(
-                instance.name(),
-                instance.endpoint().addressText(),
-                instance.endpoint().port(),
-                instance.weight(),
-                instance.subset(),
-                instance.draining(),
-                drainingSince.get(instance.endpoint()));
+                server.name(),
+                server.endpoint().addressText(),
+                server.endpoint().port(),
+                server.weight(),
+                server.subset(),
+                server.draining(),
+                instance.drainingSince);
     }
 
     /** Restores a service, without any instance that has an invalid address or port. */
     static CachedService restore(Saved saved) {
         var cached = new CachedService(saved.query(), true);
-        List<DesiredServer> instances = new ArrayList<>();
         for (SavedInstance row : saved.instances()) {
             var address = Endpoint.parseAddress(row.address());
             if (address.isPresent() && row.port() >= 1 && row.port() <= 65535) {
                 var endpoint = new Endpoint(address.get(), row.port());
-                if (row.drainingSince() != null) {
-                    cached.drainingSince.put(endpoint, row.drainingSince());
-                }
-                instances.add(
+                var server =
                         new DesiredServer(
                                 endpoint,
                                 Math.max(0, row.weight()),
                                 row.draining(),
                                 LogSanitizer.of(row.name()),
-                                row.subset()));
+                                row.subset());
+                var instance = new KnownInstance(server, Instant.EPOCH);
+                instance.drainingSince = row.drainingSince();
+                instance.leftAt = row.draining() ? null : saved.emptySince();
+                cached.known.put(endpoint, instance);
             }
         }
-        cached.lastGood = List.copyOf(instances);
         Map<String, HostAddresses> resolved = new HashMap<>();
         saved.resolved()
                 .forEach((host, texts) -> {

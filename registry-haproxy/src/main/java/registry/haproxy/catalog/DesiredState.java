@@ -146,14 +146,12 @@ public final class DesiredState {
             return changed;
         }
         Optional<List<DesiredServer>> before = instances(service);
-        boolean isFirst = entryForUpdate(service).applyResponse(response, index, clock.now());
-        // A service without healthy instances keeps its last known addresses. Drop those that
-        // another service now uses, so that clients do not reach the wrong service.
-        services.forEach((key, candidate) -> {
-            for (CachedService other : services.values()) {
-                if (candidate.dropAddressesUsedBy(other)) {
-                    changed.add(key);
-                }
+        CachedService updated = entryForUpdate(service);
+        boolean isFirst = updated.applyResponse(response, index, clock.now());
+        services.forEach((key, other) -> {
+            updated.dropAddressesTakenBy(other);
+            if (other.dropAddressesTakenBy(updated)) {
+                changed.add(key);
             }
         });
         if (isFirst || !instances(service).equals(before)) {
@@ -206,7 +204,7 @@ public final class DesiredState {
      */
     synchronized List<DesiredServer> lastKnownInstances(String serviceKey) {
         CachedService cached = services.get(serviceKey);
-        return cached == null ? List.of() : cached.lastGood();
+        return cached == null ? List.of() : cached.lastKnown(clock.now());
     }
 
     /** Returns the keys of the cached services, in the order in which they were added. */
@@ -234,7 +232,9 @@ public final class DesiredState {
         return new Saved(
                 services.entrySet().stream()
                         .filter(entry -> entry.getValue().isKnown())
-                        .map(entry -> new SavedService(entry.getKey(), entry.getValue().save()))
+                        .map(entry ->
+                                new SavedService(
+                                        entry.getKey(), entry.getValue().save(clock.now())))
                         .toList());
     }
 

@@ -44,6 +44,11 @@ public record HealthResponse(
         List<SkippedInstance> skipped) {
     private static final int MAX_NAME_LENGTH = 255;
 
+    /** Returns whether any instance is healthy. An instance in maintenance is not. */
+    boolean hasHealthy() {
+        return instances.stream().anyMatch(instance -> !instance.draining());
+    }
+
     /** Returns the host names that must be resolved to serve these entries. */
     static Set<String> hostnames(HealthEntries entries, ServiceConfig service) {
         return entries.readable().stream()

@@ -204,7 +204,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             // the instances were deregistered or only stopped matching those parameters.
             unfiltered = HealthEntries.parse(client.get(unfilteredPath, REQUEST_TIMEOUT).body());
         }
-        boolean isEmpty = health.instances().isEmpty();
+        boolean isEmpty = !health.hasHealthy();
         boolean isFiltered = response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
         if (isEmpty
                 && ((isFiltered && desired.lastKnownInstances(service.key()).isEmpty())

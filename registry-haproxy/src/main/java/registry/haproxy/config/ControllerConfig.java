@@ -306,8 +306,10 @@ public record ControllerConfig(
      * The periods for which instances stay in use after they are no longer selected.
      *
      * @param onEmpty how long the last known instances are kept when no instance is healthy
+     * @param dropsCritical whether {@code onEmpty} excludes the instances that have failed a check,
+     *     so that the backup takes over
      */
-    public record Retention(Duration onEmpty, Duration drain) {}
+    public record Retention(Duration onEmpty, boolean dropsCritical, Duration drain) {}
 
     /** The division of the traffic between the instances. */
     public record Balancing(

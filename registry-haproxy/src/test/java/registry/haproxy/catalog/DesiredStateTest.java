@@ -8,13 +8,18 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.task.VirtualClock;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class DesiredStateTest {
@@ -322,6 +327,94 @@ class DesiredStateTest {
         assertThat(state.applyResponse(service("shop", ""), passing(1), 9))
                 .containsExactly("web", "shop");
         assertThat(state.instances(service(""))).contains(List.of());
+    }
+
+    /**
+     * The service {@code web} has had an address for some time when {@code shop} gets it too.
+     * Later, the instance of {@code web} fails.
+     */
+    @ParameterizedTest
+    @CsvSource({
+        // Two names that were registered together.
+        "0, 1, true",
+        "2, 1, true",
+        // A second name that was added long ago.
+        "3600, 60, true",
+        // A successor that appears before the check notices that the process is dead.
+        "3, 1, false",
+        "3600, 59, false"
+    })
+    void keepsSharedAddressUnlessOtherServiceTookItRecently(
+            int secondsUntilShared, int secondsUntilFailure, boolean isKept) {
+        DesiredState state = open();
+        state.applyResponse(service(""), passing(1), 7);
+        clock.advance(Duration.ofSeconds(secondsUntilShared));
+        state.applyResponse(service("shop", ""), passing(1), 8);
+        assertThat(state.instances(service(""))).contains(passing(1).instances());
+
+        clock.advance(Duration.ofSeconds(secondsUntilFailure));
+        state.applyResponse(service(""), failing(1), 9);
+        state.applyResponse(service("shop", ""), failing(1), 9);
+
+        assertThat(state.instances(service("")).orElseThrow()).hasSize(isKept ? 1 : 0);
+        assertThat(state.instances(service("shop", ""))).contains(passing(1).instances());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "backup: dc2"})
+    void keepsSecondNameWhileFirstRecovers(String settings) {
+        ServiceConfig shop = service("shop", settings);
+        DesiredState state = open();
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(shop, passing(1), 7);
+        clock.advance(Duration.ofSeconds(1));
+        state.applyResponse(service(""), failing(1), 8);
+        state.applyResponse(shop, failing(1), 8);
+        clock.advance(Duration.ofHours(1));
+
+        state.applyResponse(shop, passing(1), 9);
+
+        assertThat(state.instances(service(""))).contains(passing(1).instances());
+    }
+
+    @Test
+    void dropsAddressEachTimeThatTwoServicesTakeTurnsUsingIt() {
+        List<ServiceConfig> services = List.of(service(""), service("shop", ""));
+        DesiredState state = open();
+        state.applyResponse(services.getFirst(), passing(1), 1);
+        for (int turn = 0; turn < 4; turn++) {
+            clock.advance(Duration.ofSeconds(10));
+            state.applyResponse(services.get(turn % 2), failing(1), turn + 2);
+            state.applyResponse(services.get(1 - turn % 2), passing(1), turn + 2);
+            assertThat(state.instances(services.get(turn % 2))).contains(List.of());
+        }
+    }
+
+    @Test
+    void onlyLastServiceOfBackupChainKeepsCriticalInstances() {
+        String text =
+                """
+                frontends: {f: {bind: ":80"}}
+                publish: [{tag: t, frontend: f, host: "{name}.org", backup: dc2}]
+                services:
+                  near: {service: web, bind: ":81", backup: web}
+                  web: {backup: dc2}
+                  explicit: {service: web, bind: ":82", backup: web, on_empty: keep}
+                  dropping: {service: web, bind: ":83", backup: dc2, on_empty: drop}
+                """;
+        ControllerConfig config = ConfigReader.parse(Path.of("/in.yaml"), text);
+        List<ServiceConfig> services = new ArrayList<>(config.services());
+        services.addAll(config.publish().getFirst().services("web", Set.of()));
+        DesiredState state = open();
+        for (ServiceConfig service : services) {
+            state.applyResponse(service, passing(1), 7);
+            state.applyResponse(service, failing(1), 8);
+        }
+
+        assertThat(state.views(services))
+                .filteredOn(view -> !view.instances().isEmpty())
+                .extracting(view -> view.service().key())
+                .containsExactly("web-dc2", "explicit", "f:t:NAME.org:web:dc2");
     }
 
     /**
