@@ -206,7 +206,14 @@ final class DnsCatalogCache {
     }
 
     private List<DnsInstance> readInstances(String service, String tag, String zone) {
-        Map<String, List<String>> params = tag.isEmpty() ? Map.of() : Map.of("tag", List.of(tag));
+        Map<String, List<String>> params = new HashMap<>();
+        if (!tag.isEmpty()) {
+            params.put("tag", List.of(tag));
+        }
+        if (isFailover && config.onlyPassing()) {
+            // An instance with a warning must not hide that a datacenter is unreachable.
+            params.put("passing", List.of(""));
+        }
         ApiResponse reply = read(HealthEndpoint.SERVICE, service, params);
         return getOrParse(
                 new Key(HealthEndpoint.SERVICE, tag + "." + service, zone),

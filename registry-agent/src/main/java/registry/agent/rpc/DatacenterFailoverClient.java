@@ -3,6 +3,7 @@ package registry.agent.rpc;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -30,6 +31,29 @@ public record DatacenterFailoverClient(ServerClient serverClient)
         implements ServerClient.Forwarding {
     public static boolean isKnown(ServerClient servers, String datacenter) {
         return datacenter.equals(AnyDatacenter.NAME) || servers.datacenters().contains(datacenter);
+    }
+
+    /**
+     * The cause of the error for a search that found no usable instance, and could not query every
+     * datacenter.
+     */
+    private static final class IncompleteSearchException extends Exception {
+        /** The codes of the datacenters that responded. */
+        private final BitSet searched;
+
+        IncompleteSearchException(BitSet searched) {
+            super(null, null, false, false);
+            this.searched = searched;
+        }
+    }
+
+    /**
+     * Returns whether a query's error shows that its earlier response is outdated, because the
+     * datacenter of that response has reported that it no longer has a passing instance.
+     */
+    static boolean invalidates(ApiException error, long earlierIndex) {
+        return error.getCause() instanceof IncompleteSearchException search
+                && search.searched.get(AnyDatacenter.code(earlierIndex));
     }
 
     @Override
@@ -138,6 +162,7 @@ public record DatacenterFailoverClient(ServerClient serverClient)
     private Selection select(ServerRequest probe, Duration maxWait) throws InterruptedException {
         List<Target> targets = targets();
         var elsewhere = new ArrayList<Callable<ApiResponse>>();
+        var searched = new BitSet();
         ApiException lost = null;
         for (Target target : targets) {
             try {
@@ -145,6 +170,7 @@ public record DatacenterFailoverClient(ServerClient serverClient)
                 if (!isEmpty(response)) {
                     return new Selection(target, elsewhere, null);
                 }
+                searched.set(target.code());
                 elsewhere.add(
                         () -> target.servers().call(probe.waiting(response.index(), maxWait)));
             } catch (ApiException e) {
@@ -154,8 +180,13 @@ public record DatacenterFailoverClient(ServerClient serverClient)
                 lost = e;
             }
         }
-        return new Selection(
-                targets.getFirst(), elsewhere, lost == null ? discoveryError(probe) : lost);
+        lost = lost == null ? discoveryError(probe) : lost;
+        if (lost != null) {
+            lost =
+                    new ApiException(
+                            lost.kind(), lost.text(), new IncompleteSearchException(searched));
+        }
+        return new Selection(targets.getFirst(), elsewhere, lost);
     }
 
     /**

@@ -106,6 +106,13 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
+    /** Removes all instances of a service. */
+    StubCatalog deregister(String service) {
+        index++;
+        services.remove(service);
+        return this;
+    }
+
     /**
      * Adds a prepared query that returns all instances of a service in order, regardless of their
      * health.
@@ -156,6 +163,9 @@ final class StubCatalog implements ServerClient {
     private List<ServiceEntry> instances(ServerRequest request) {
         return services.getOrDefault(request.name(), List.of()).stream()
                 .filter(entry -> entry.service().tags().containsAll(request.all("tag")))
+                .filter(entry ->
+                        !request.has("passing")
+                                || entry.checks().getFirst().status().equals(HealthCheck.PASSING))
                 .toList();
     }
 
