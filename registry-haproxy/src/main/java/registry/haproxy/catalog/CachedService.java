@@ -197,12 +197,22 @@ final class CachedService {
         return isFirst;
     }
 
+    private boolean isAnyDatacenter() {
+        return service != null && AnyDatacenter.NAME.equals(service.selector().datacenter());
+    }
+
     /** Returns whether an index is from another datacenter, and thus unrelated to the last one. */
     private boolean isOtherDatacenter(long newIndex) {
-        return service != null
-                && AnyDatacenter.NAME.equals(service.selector().datacenter())
+        return isAnyDatacenter()
                 && index != DATA_LOST_INDEX
                 && AnyDatacenter.code(index) != AnyDatacenter.code(newIndex);
+    }
+
+    /** Returns whether the service has {@code datacenter: any} and has not failed over. */
+    boolean isLocalWithFailover() {
+        return isAnyDatacenter()
+                && isKnown()
+                && (index == DATA_LOST_INDEX || AnyDatacenter.code(index) == 0);
     }
 
     /**

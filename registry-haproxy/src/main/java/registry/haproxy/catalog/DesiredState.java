@@ -207,6 +207,10 @@ public final class DesiredState {
         return cached == null ? List.of() : cached.lastKnown(clock.now());
     }
 
+    synchronized boolean isLocalWithFailover(ServiceConfig service) {
+        return entryFor(service).isLocalWithFailover();
+    }
+
     /** Returns the keys of the cached services, in the order in which they were added. */
     public synchronized List<String> keys() {
         return List.copyOf(services.keySet());

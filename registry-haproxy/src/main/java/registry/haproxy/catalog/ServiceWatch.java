@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.AnyDatacenter;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
@@ -185,14 +186,42 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         } catch (SocketTimeoutException e) {
             throw new IOException("request timed out after " + GoDuration.format(timeout), e);
         }
+        if (response.status() == 500 && desired.isLocalWithFailover(service)) {
+            // The query fails if there is no usable local instance and another datacenter is
+            // unreachable. The local instances must still be drained or removed.
+            String localPath = path.replace("dc=" + AnyDatacenter.NAME, "dc=");
+            RegistryClient.Response local = client.get(localPath, REQUEST_TIMEOUT);
+            apply(client, localPath, local, AnyDatacenter.index(indexOf(local), 0));
+        }
+        long responseIndex = indexOf(response);
+        apply(client, path, response, responseIndex);
+        if (failures > 0) {
+            log.info("service query recovered: service={} agent={}", service.key(), client.agent());
+            failures = 0;
+        }
+        return responseIndex;
+    }
+
+    /**
+     * Returns the index of a successful response.
+     *
+     * @throws IOException if the response is an error or has no index
+     */
+    private static long indexOf(RegistryClient.Response response) throws IOException {
         if (!response.isOk()) {
             throw new IOException("status " + response.status() + ": " + response.text().strip());
         }
         // Without an index, the next query would not block, and the watch would busy-loop.
-        long responseIndex =
-                response.index()
-                        .orElseThrow(
-                                () -> new IOException("response has no X-Consul-Index header"));
+        return response.index()
+                .orElseThrow(() -> new IOException("response has no X-Consul-Index header"));
+    }
+
+    private void apply(
+            RegistryClient client,
+            String path,
+            RegistryClient.Response response,
+            long responseIndex)
+            throws IOException, InterruptedException {
         HealthEntries entries = HealthEntries.parse(response.body());
         HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
         HealthEntries unfiltered = HealthEntries.NONE;
@@ -223,11 +252,6 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             // Its replacement may be among the hidden ones.
             throw new IOException(READ_DENIED);
         }
-        if (failures > 0) {
-            log.info("service query recovered: service={} agent={}", service.key(), client.agent());
-            failures = 0;
-        }
-        return responseIndex;
     }
 
     /**

@@ -1,6 +1,7 @@
 package registry.haproxy.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
@@ -19,11 +20,16 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.AnyDatacenter;
 import registry.common.client.RegistryClient;
 import registry.common.task.Clock;
 import registry.haproxy.config.ConfigReader;
@@ -32,14 +38,18 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 class ServiceWatchTest {
     private final List<AutoCloseable> opened = new ArrayList<>();
     private final Queue<String> queries = new ConcurrentLinkedQueue<>();
-    private final ServiceConfig service =
-            ConfigReader.parse(Path.of("/in.yaml"), "services:\n  web: {bind: ':80', tags: [a]}")
-                    .services()
-                    .getFirst();
+    private ServiceConfig service = service("tags: [a]");
 
     @TempDir private Path directory;
     private DesiredState desired;
     private Thread thread;
+
+    private record Reply(int status, long index, String body) {}
+
+    private static ServiceConfig service(String settings) {
+        String text = "services: {web: {bind: ':80', " + settings + "}}";
+        return ConfigReader.parse(Path.of("/in.yaml"), text).services().getFirst();
+    }
 
     @AfterEach
     void tearDown() throws Exception {
@@ -90,6 +100,42 @@ class ServiceWatchTest {
         server.start();
         opened.add(() -> server.stop(0));
         return URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+    }
+
+    /** Starts a fake agent whose reply depends on the request's path and query. */
+    private URI agent(Function<String, Reply> replies) throws IOException {
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    Reply reply = replies.apply(exchange.getRequestURI().toString());
+                    byte[] body = reply.body().getBytes(StandardCharsets.UTF_8);
+                    exchange.getResponseHeaders().set("X-Consul-Index", "" + reply.index());
+                    exchange.sendResponseHeaders(reply.status(), body.length);
+                    exchange.getResponseBody().write(body);
+                    exchange.close();
+                });
+        server.start();
+        opened.add(() -> server.stop(0));
+        return URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+    }
+
+    /** Returns a response with one instance, which has the given critical check, if any. */
+    private static String instance(String criticalCheck) {
+        return """
+        [{"Node":{"Node":"n"},"Service":{"ID":"w","Address":"10.0.0.1","Port":80},
+          "Checks":[{"CheckID":"%s","Status":"%s"}]}]
+        """
+                .formatted(criticalCheck, criticalCheck.isEmpty() ? "passing" : "critical");
+    }
+
+    /** Returns a watch that runs only when the test calls {@link ServiceWatch#queryOnce}. */
+    private ServiceWatch newWatch(URI agent) {
+        var client = new RegistryClient(agent, null);
+        opened.add(client);
+        desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
+        return new ServiceWatch(List.of(client), service, Duration.ofSeconds(30), desired, _ -> {});
     }
 
     private void startWatch(Duration wait, URI... agents) {
@@ -183,6 +229,42 @@ class ServiceWatchTest {
         await().untilAsserted(() ->
                 assertThat(desired.view(service).error()).contains("lacks read permission"));
         assertThat(desired.instances(service).orElseThrow()).hasSize(canRead ? 0 : 1);
+    }
+
+    /** The code 0 stands for the local datacenter, and 1 for the one that becomes unreachable. */
+    @ParameterizedTest
+    @CsvSource({
+        "0, keep, _node_maintenance, draining",
+        "0, drop, service:w, ''",
+        "0, keep, service:w, serving",
+        "1, keep, _node_maintenance, serving",
+        "1, drop, service:w, serving"
+    })
+    void followsOnlyLocalInstancesWhileAnotherDatacenterIsUnreachable(
+            int code, String onEmpty, String criticalCheck, String expected) throws Exception {
+        service = service("datacenter: any, on_empty: " + onEmpty);
+        var any = new AtomicReference<>(new Reply(200, AnyDatacenter.index(5, code), instance("")));
+        URI agent =
+                agent(uri -> {
+                    if (uri.contains("/authorize")) {
+                        return new Reply(401, 0, "ACL support disabled");
+                    }
+                    return uri.contains("dc=any")
+                            ? any.get()
+                            : new Reply(200, 6, instance(criticalCheck));
+                });
+        ServiceWatch watch = newWatch(agent);
+        watch.queryOnce();
+
+        any.set(new Reply(500, 0, "Remote DC has no server currently reachable"));
+
+        assertThatThrownBy(watch::queryOnce).hasMessageContaining("Remote DC");
+        assertThat(
+                        desired.view(service).instances().stream()
+                                .map(server -> server.draining() ? "draining" : "serving")
+                                .collect(Collectors.joining()))
+                .isEqualTo(expected);
+        assertThat(desired.view(service).error()).as("warning about lost data").isNull();
     }
 
     @Test
