@@ -5,9 +5,11 @@ import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
@@ -20,6 +22,7 @@ import registry.api.AnyDatacenter;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.common.client.UrlQuery;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
@@ -65,6 +68,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private long index;
     private int failures;
     private boolean empty;
+    private boolean isDenied;
     private List<SkippedInstance> skipped = List.of();
 
     /**
@@ -235,9 +239,13 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         }
         boolean isEmpty = !health.hasHealthy();
         boolean isFiltered = response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
+        // A permission that has just been restored may still have been missing during the query.
+        boolean wasDenied = isDenied;
+        isDenied = isEmpty && !canReadMissingInstances(client, health);
         if (isEmpty
-                && ((isFiltered && desired.lastKnownInstances(service.key()).isEmpty())
-                        || !canReadKnownInstances(client))) {
+                && (isDenied
+                        || wasDenied
+                        || (isFiltered && desired.lastKnownInstances(service.key()).isEmpty()))) {
             throw new IOException(READ_DENIED);
         }
         if (service.addressing().hostnames()) {
@@ -255,20 +263,23 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Returns whether the ACL token can read the service and the nodes of its last known instances.
-     * If a permission is missing, an empty response may be the result of ACL filtering and does not
-     * prove that the instances are gone.
+     * Returns whether the ACL token can read the service and the nodes of the known instances that
+     * a response lacks. If not, their absence and a lower index may be the result of ACL filtering,
+     * instead of a deregistration or a loss of data.
      *
      * <p>At most {@code MAX_PERMISSION_CHECKS} permissions are checked: first the one for the
-     * service, and then one for each node. If no instances are known, this method returns true
-     * without sending a request.
+     * service, and then one for each node. If no instance is missing, no request is sent.
      */
-    private boolean canReadKnownInstances(RegistryClient client)
+    private boolean canReadMissingInstances(RegistryClient client, HealthResponse health)
             throws IOException, InterruptedException {
+        Set<Endpoint> listed = new HashSet<>(health.failing());
+        health.instances().forEach(instance -> listed.add(instance.endpoint()));
         List<Permission> permissions = new ArrayList<>();
         for (DesiredServer known : desired.lastKnownInstances(service.key())) {
-            String node = known.name().replaceFirst("/.*", "");
-            permissions.add(new Permission("node", node, "read"));
+            if (!listed.contains(known.endpoint())) {
+                String node = known.name().replaceFirst("/.*", "");
+                permissions.add(new Permission("node", node, "read"));
+            }
         }
         if (permissions.isEmpty()) {
             return true;
@@ -276,8 +287,12 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         permissions.addFirst(new Permission("service", service.service(), "read"));
         byte[] body =
                 Json.write(permissions.stream().distinct().limit(MAX_PERMISSION_CHECKS).toList());
-        RegistryClient.Response response =
-                client.send("POST", "/v1/internal/acl/authorize", body, REQUEST_TIMEOUT);
+        // A token can have other permissions in another datacenter.
+        String datacenter = Objects.requireNonNullElse(service.selector().datacenter(), "");
+        var query = new UrlQuery();
+        query.addIfNotEmpty("dc", datacenter.equals(AnyDatacenter.NAME) ? "" : datacenter);
+        String path = "/v1/internal/acl/authorize" + query.encoded();
+        RegistryClient.Response response = client.send("POST", path, body, REQUEST_TIMEOUT);
         // The agent responds with 401 if ACLs are disabled.
         return response.status() == 401
                 || (response.isOk()

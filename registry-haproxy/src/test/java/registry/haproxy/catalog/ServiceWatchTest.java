@@ -231,6 +231,64 @@ class ServiceWatchTest {
         assertThat(desired.instances(service).orElseThrow()).hasSize(canRead ? 0 : 1);
     }
 
+    /**
+     * The permission is restored between an empty response and the authorization request. That
+     * response has the extinction index, which can be lower or higher than the service's.
+     */
+    @ParameterizedTest
+    @ValueSource(longs = {3, 9})
+    void ignoresEmptyResponseFromBeforePermissionWasRestored(long hiddenIndex) throws Exception {
+        service = service("on_empty: drop");
+        var health = new AtomicReference<>(new Reply(200, 5, instance("")));
+        var canRead = new AtomicBoolean();
+        ServiceWatch watch =
+                newWatch(
+                        agent(uri ->
+                                uri.contains("/authorize")
+                                        ? decision(canRead.get())
+                                        : health.get()));
+        watch.queryOnce();
+        health.set(new Reply(200, hiddenIndex, "[]"));
+        assertThatThrownBy(watch::queryOnce).hasMessageContaining("lacks read permission");
+
+        canRead.set(true);
+
+        assertThatThrownBy(watch::queryOnce).hasMessageContaining("lacks read permission");
+        assertThat(desired.view(service).instances()).hasSize(1);
+        watch.queryOnce();
+        assertThat(desired.view(service).instances()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void lowerIndexIsDataLossUnlessQueriedDatacenterDeniesAccess(boolean isDenied)
+            throws Exception {
+        service = service("datacenter: dc2");
+        var health = new AtomicReference<>(new Reply(200, 5, instance("")));
+        URI agent =
+                agent(uri ->
+                        uri.contains("/authorize")
+                                ? decision(!(isDenied && uri.endsWith("?dc=dc2")))
+                                : health.get());
+        ServiceWatch watch = newWatch(agent);
+        watch.queryOnce();
+
+        health.set(new Reply(200, 3, "[]"));
+
+        if (isDenied) {
+            assertThatThrownBy(watch::queryOnce).hasMessageContaining("lacks read permission");
+            assertThat(desired.view(service).error()).isNull();
+        } else {
+            watch.queryOnce();
+            assertThat(desired.view(service).error()).contains("may have lost data");
+        }
+        assertThat(desired.view(service).instances()).hasSize(1);
+    }
+
+    private static Reply decision(boolean allow) {
+        return new Reply(200, 0, "[{\"Allow\":" + allow + "}]");
+    }
+
     /** The code 0 stands for the local datacenter, and 1 for the one that becomes unreachable. */
     @ParameterizedTest
     @CsvSource({
@@ -245,14 +303,10 @@ class ServiceWatchTest {
         service = service("datacenter: any, on_empty: " + onEmpty);
         var any = new AtomicReference<>(new Reply(200, AnyDatacenter.index(5, code), instance("")));
         URI agent =
-                agent(uri -> {
-                    if (uri.contains("/authorize")) {
-                        return new Reply(401, 0, "ACL support disabled");
-                    }
-                    return uri.contains("dc=any")
-                            ? any.get()
-                            : new Reply(200, 6, instance(criticalCheck));
-                });
+                agent(uri ->
+                        uri.contains("dc=any")
+                                ? any.get()
+                                : new Reply(200, 6, instance(criticalCheck)));
         ServiceWatch watch = newWatch(agent);
         watch.queryOnce();
 
