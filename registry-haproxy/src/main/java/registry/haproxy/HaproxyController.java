@@ -5,9 +5,9 @@ import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.InetSocketAddress;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
@@ -39,6 +39,12 @@ import registry.haproxy.status.StatusServer;
  */
 final class HaproxyController implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HaproxyController.class);
+
+    // A controller locks two bytes of this file. Other commands test only the second, so that they
+    // cannot make a starting controller fail.
+    private static final String LOCK_FILE = "lock";
+    private static final long OWNER_BYTE = 0;
+    private static final long RUNNING_BYTE = 1;
 
     private final ControllerConfig startupConfig;
     private final FileChannel lockFile;
@@ -118,12 +124,12 @@ final class HaproxyController implements AutoCloseable {
     static FileChannel lock(Path dataDir) throws IOException {
         FileChannel channel =
                 FileChannel.open(
-                        dataDir.resolve("lock"),
+                        dataDir.resolve(LOCK_FILE),
                         StandardOpenOption.CREATE,
                         StandardOpenOption.WRITE);
         try {
-            FileLock lock = channel.tryLock();
-            if (lock != null) {
+            if (channel.tryLock(OWNER_BYTE, 1, false) != null) {
+                channel.lock(RUNNING_BYTE, 1, false);
                 return channel;
             }
         } catch (OverlappingFileLockException e) {
@@ -131,6 +137,19 @@ final class HaproxyController implements AutoCloseable {
         }
         channel.close();
         throw new IOException("another registry-haproxy is already using data_dir " + dataDir);
+    }
+
+    /**
+     * Returns whether a controller uses the directory. Unlike a PID, this works across containers.
+     */
+    static boolean isRunning(Path dataDir) throws IOException {
+        try (FileChannel channel = FileChannel.open(dataDir.resolve(LOCK_FILE))) {
+            return channel.tryLock(RUNNING_BYTE, 1, true) == null;
+        } catch (NoSuchFileException e) {
+            return false;
+        } catch (OverlappingFileLockException e) {
+            return true;
+        }
     }
 
     void start() {

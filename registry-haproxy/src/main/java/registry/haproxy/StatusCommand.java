@@ -21,7 +21,7 @@ import registry.haproxy.status.StatusBoard;
  * these cases:
  *
  * <ul>
- *   <li>HAProxy is not responding.
+ *   <li>The controller is not running, or HAProxy is not responding or not in sync.
  *   <li>There is no report, or the report contains a problem.
  *   <li>A backend has missing or extra servers, or all instances of a service were skipped.
  * </ul>
@@ -32,13 +32,11 @@ final class StatusCommand {
     static int run(Flags flags) throws IOException {
         ControllerConfig config = HaproxyMain.readConfig(flags);
         HaproxyReport report = StatusBoard.read(config.dataDir()).orElse(null);
-        long pid = report == null ? 0 : report.pid();
-        boolean isRunning =
-                pid != 0 && ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false);
+        boolean ok = HaproxyController.isRunning(config.dataDir());
+        String running = report == null ? "starting" : "pid=" + report.pid();
         printLine(
                 "registry-haproxy: %s reloads=%s",
-                isRunning ? "pid=" + pid : "not running", report == null ? 0 : report.reloads());
-        boolean ok = true;
+                ok ? running : "not running", report == null ? 0 : report.reloads());
         Path socket = config.haproxy().installation().socket();
         try (RuntimeApi.Session session =
                 WorkerApi.of(socket, config.haproxy().installation().masterSocket()).connect()) {
@@ -55,13 +53,15 @@ final class StatusCommand {
     private static boolean printReport(HaproxyReport report) {
         if (report.problem() != null) {
             printLine("problem: %s since=%s", report.problem(), report.problemSince());
+        } else if (!report.inSync()) {
+            printLine("problem: HAProxy is not yet in sync");
         } else if (report.lastError() != null) {
             printLine("last error: %s at=%s", report.lastError(), report.lastErrorAt());
         }
         report.unpublishedServices().forEach(item -> printLine("not published: %s", item));
         report.expiringCertificates()
                 .forEach((file, expiry) -> printLine("certificate: %s expires=%s", file, expiry));
-        boolean ok = report.problem() == null;
+        boolean ok = report.problem() == null && report.inSync();
         for (Backend backend : report.services()) {
             ok &= printService(backend);
         }

@@ -119,10 +119,26 @@ class HaproxyMainTest {
                 assertThat(ControllerFixture.httpGet(other, "x", "/")).contains("x-site: north");
             }
             assertThat(directory.resolve("haproxy.cfg.orig")).hasContent(before);
+
+            // HAProxy and the PID in the report are still alive, but the controller is not.
+            assertThat(execute("status")).isEqualTo(1);
+            try (var _ = HaproxyController.lock(directory.resolve("data"))) {
+                setSavedInSync(true);
+                assertThat(execute("status")).isZero();
+                setSavedInSync(false);
+                assertThat(execute("status")).isEqualTo(1);
+            }
         } finally {
             haproxy.destroy();
             haproxy.waitFor();
         }
+    }
+
+    private void setSavedInSync(boolean inSync) throws IOException {
+        Path file = directory.resolve("data/status.json");
+        String field = "\"inSync\": ";
+        Files.writeString(
+                file, Files.readString(file).replaceFirst(field + "\\w+", field + inSync));
     }
 
     private Process run(Path log) throws IOException {
