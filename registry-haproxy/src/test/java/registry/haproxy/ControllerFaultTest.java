@@ -17,6 +17,8 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.Generated;
@@ -263,6 +265,55 @@ final class ControllerFaultTest extends ControllerFixture {
         } finally {
             second.destroy();
             second.waitFor();
+        }
+    }
+
+    /** The service {@code web} has no instance, so its first result is empty. */
+    @ParameterizedTest
+    @CsvSource({
+        "true, '', until the query for this backend succeeds",
+        "true, 'publish: [{tag: t, frontend: entrance, host: \"{name}.org\"}]', until an agent has listed",
+        "false, '', until the query for this backend succeeds"
+    })
+    void firstStartKeepsUserConfigurationUntilQueriesSucceed(
+            boolean isReachable, String publish, String problem) throws Exception {
+        String before =
+                """
+                defaults
+                    mode http
+                    timeout connect 1s
+                    timeout client 1s
+                    timeout server 1s
+                frontend own
+                    bind 127.0.0.1:%d
+                    http-request return status 200 content-type text/plain string own
+                """
+                        .formatted(frontend);
+        Files.writeString(directory.resolve("haproxy.cfg"), before);
+        String text = publish.isEmpty() ? text(web("")) : text("").replace("services:", publish);
+        if (!isReachable) {
+            text = text.replace("master_socket: master.sock", "");
+        }
+        registry.stop();
+        Process haproxy = startHaproxy();
+        try {
+            await().until(() -> httpGet(frontend, "x", "/").endsWith("own"));
+            ControllerConfig config = ConfigReader.parse(directory.resolve("input.yaml"), text);
+            controller = new HaproxyController(config, false, Redirect.DISCARD);
+            controller.start();
+
+            await().until(() -> status().contains(problem) || !file().equals(before));
+            assertThat(file()).isEqualTo(before);
+            assertThat(httpGet(frontend, "x", "/")).endsWith("own");
+
+            registry.start();
+            await().until(() -> !file().equals(before));
+            if (isReachable) {
+                await().until(() -> loadedVersion() > 0);
+            }
+        } finally {
+            haproxy.destroy();
+            haproxy.waitFor();
         }
     }
 

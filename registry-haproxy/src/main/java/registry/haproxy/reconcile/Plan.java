@@ -88,8 +88,11 @@ public final class Plan {
         for (View view : desired) {
             String key = view.service().key();
             boolean isConfigured = configured.contains(key);
-            if (isConfigured && !view.isKnown()) {
-                boolean wouldInterrupt = hasWaited && takesOverRequests(view);
+            // Instances that were saved before the user's configuration was loaded may be old.
+            boolean isKnown = seen.isTakeover() ? view.lastResponseAt() != null : view.isKnown();
+            if (isConfigured && !isKnown) {
+                boolean wouldInterrupt =
+                        hasWaited && (seen.isTakeover() || takesOverRequests(view));
                 isReady &= hasWaited && !wouldInterrupt;
                 if (wouldInterrupt) {
                     problems.add(
@@ -102,7 +105,8 @@ public final class Plan {
         this.structure = renderer.structure(slotCounts);
         RouteMaps routes = structure.routes();
         if (renderer.config().awaitsServiceList()
-                && !state.known().map(Structure::routes).allMatch(routes::containsAll)) {
+                && (seen.isTakeover()
+                        || !state.known().map(Structure::routes).allMatch(routes::containsAll))) {
             isReady = false;
             problems.add("the reload is postponed until an agent has listed the services");
         }
@@ -156,7 +160,13 @@ public final class Plan {
             ControllerConfig config, DesiredState desired, @Nullable Worker worker) {
         var seen =
                 new Observation(
-                        worker, null, false, null, new ConfigWriter.Written(0, null, null), null);
+                        worker,
+                        null,
+                        false,
+                        false,
+                        null,
+                        new ConfigWriter.Written(0, null, null),
+                        null);
         var state = new ReloadState(config.haproxy().installation().config(), null, 0);
         return new Plan(
                 new ConfigRenderer(config), desired.views(config.services()), true, seen, state, 0);

@@ -140,7 +140,15 @@ public final class HaproxyProbe {
         } else if (masterSilentSince == null) {
             masterSilentSince = now;
         }
-        return new Observation(worker, previous, master != null, processes, written, validation);
+        // An HAProxy with the user's file may be running without a socket that reveals it.
+        boolean isTakeover =
+                lastSeen != null
+                        ? lastSeen.version() == 0
+                        : process == null
+                                && written.version() == 0
+                                && Files.exists(config.installation().config());
+        return new Observation(
+                worker, previous, isTakeover, master != null, processes, written, validation);
     }
 
     /** Returns why HAProxy counts as down, or null if it does not. */

@@ -9,6 +9,7 @@ import registry.haproxy.runtime.Worker;
  *
  * @param worker the current worker, or null if none responds
  * @param previous the worker as an earlier pass last saw it, or null
+ * @param isTakeover whether HAProxy still has a configuration that the controller did not generate
  * @param hasMaster whether a master socket is configured
  * @param processes the master's process list, or null if no master responds
  * @param validation the result of the validation that was last requested, or null if it is pending
@@ -16,6 +17,7 @@ import registry.haproxy.runtime.Worker;
 public record Observation(
         @Nullable Worker worker,
         @Nullable Worker previous,
+        boolean isTakeover,
         boolean hasMaster,
         @Nullable Processes processes,
         ConfigWriter.Written written,

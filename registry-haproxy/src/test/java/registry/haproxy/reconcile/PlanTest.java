@@ -157,6 +157,7 @@ class PlanTest {
                 new Observation(
                         worker,
                         previous,
+                        false,
                         true,
                         new Processes(1, failed, Set.of(pid), Set.of()),
                         written,

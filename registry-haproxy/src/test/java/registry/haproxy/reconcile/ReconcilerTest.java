@@ -224,6 +224,7 @@ class ReconcilerTest {
     void rejectsConfigurationWhenSocketDirectoryIsMissing() throws IOException {
         Files.delete(directory.resolve("run"));
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        List.of("a", "b").forEach(this::setInstances);
         clock.advance(Duration.ofSeconds(10));
         assertThat(directory.resolve("haproxy.cfg")).doesNotExist();
         assertThat(status.problem())
@@ -233,6 +234,7 @@ class ReconcilerTest {
     @Test
     void backsUpManualEditBeforeOverwriting() throws IOException {
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        List.of("a", "b").forEach(this::setInstances);
         clock.advance(Duration.ofSeconds(10));
         Path file = directory.resolve("haproxy.cfg");
         String generated = Files.readString(file);
@@ -247,8 +249,11 @@ class ReconcilerTest {
         String good = "# set-var proc.cfgver int(0)\n";
         Files.writeString(directory.resolve("haproxy.cfg"), good);
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        List.of("a", "b").forEach(this::setInstances);
         clock.advance(Duration.ofSeconds(10));
-        reconciler.updateConfig(parseConfig("  c: {bind: \":1003\"}"));
+        config = parseConfig("  c: {bind: \":1003\"}");
+        reconciler.updateConfig(config);
+        setInstances("c");
         clock.advance(Duration.ofSeconds(10));
         assertThat(directory.resolve("haproxy.cfg")).content().contains("backend c");
         assertThat(directory.resolve("haproxy.cfg.good")).hasContent(good);

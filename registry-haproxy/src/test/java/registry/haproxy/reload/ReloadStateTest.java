@@ -49,6 +49,7 @@ class ReloadStateTest {
                 new Observation(
                         stopped ? null : worker,
                         previous,
+                        false,
                         true,
                         loading || stopped ? null : processes,
                         written,
