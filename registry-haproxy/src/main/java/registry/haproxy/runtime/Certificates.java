@@ -1,5 +1,7 @@
 package registry.haproxy.runtime;
 
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -7,6 +9,9 @@ import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -46,15 +51,33 @@ public final class Certificates {
     }
 
     /**
-     * Returns the file's ctime, or {@link Instant#MIN} if it is unavailable. Unlike mtime, ctime
-     * also changes when an older file is moved into place.
+     * Returns the latest ctime of a file and of the symbolic links that lead to it, or {@link
+     * Instant#MIN} if the file is unavailable. Unlike mtime, ctime also changes when an older file
+     * is moved into place.
      */
     private static Instant changedAt(String file) {
         try {
-            return ((FileTime) Files.getAttribute(Path.of(file), "unix:ctime")).toInstant();
+            Path path = Path.of(file);
+            // This fails if the links form a cycle, so the recursion ends.
+            List<Instant> times = new ArrayList<>(List.of(ctime(path.toRealPath())));
+            addLinkTimes(path, times);
+            return Collections.max(times);
         } catch (IOException e) {
             return Instant.MIN;
         }
+    }
+
+    private static void addLinkTimes(Path path, List<Instant> times) throws IOException {
+        for (Path each = path; each != null; each = each.getParent()) {
+            if (Files.isSymbolicLink(each)) {
+                times.add(ctime(each));
+                addLinkTimes(each.resolveSibling(Files.readSymbolicLink(each)), times);
+            }
+        }
+    }
+
+    private static Instant ctime(Path path) throws IOException {
+        return ((FileTime) Files.getAttribute(path, "unix:ctime", NOFOLLOW_LINKS)).toInstant();
     }
 
     /**
