@@ -108,7 +108,6 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         boolean hasServiceChecks = body.has("ServiceChecks");
         List<Session.ServiceCheck> serviceChecks =
                 body.list("ServiceChecks", Session.ServiceCheck.class);
-        boolean hasLockDelay = body.has("LockDelay");
         String behavior = body.text("Behavior");
         var session =
                 new Session(
@@ -116,7 +115,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
                         body.text("Name"),
                         Objects.requireNonNullElse(
                                 body.optional("Node", String.class), defaultNode),
-                        lockDelay(hasLockDelay, body.optional("LockDelay", Duration.class)),
+                        lockDelay(body.optional("LockDelay", Duration.class)),
                         behavior.isEmpty() ? Session.RELEASE : behavior,
                         body.text("TTL"),
                         combineChecks(legacyChecks, nodeChecks),
@@ -151,11 +150,11 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
                 : Stream.concat(legacyChecks.stream(), nodeChecks.stream()).distinct().toList();
     }
 
-    private static long lockDelay(boolean isSet, @Nullable Duration delay) {
-        if (!isSet) {
+    private static long lockDelay(@Nullable Duration delay) {
+        if (delay == null) {
             return DEFAULT_LOCK_DELAY_NANOS;
         }
-        long nanos = delay == null ? 0 : delay.toNanos();
+        long nanos = delay.toNanos();
         return nanos > 0 && nanos < LOCK_DELAY_SECONDS_THRESHOLD
                 ? Duration.ofSeconds(nanos).toNanos()
                 : nanos;

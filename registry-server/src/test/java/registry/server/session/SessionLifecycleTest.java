@@ -213,6 +213,7 @@ class SessionLifecycleTest {
             textBlock =
                     """
                     'Name':'default'   | 15000
+                    'LockDelay':null   | 15000
                     'LockDelay':5      | 5000
                     'LockDelay':1000   | 1
                     'LockDelay':'10m'  | 60000
