@@ -153,7 +153,8 @@ final class LocalCheck {
      * The changes that a new result has made to a check.
      *
      * @param before the previous status
-     * @param first whether this is the check's first result
+     * @param first whether this is the check's first result, or the first after an outdated one.
+     *     Such a failure may change only the output, but it must invalidate sessions immediately.
      * @param newPeriod whether {@link #isFailing} has changed
      * @param rowIsOld whether the TTL deadline in the database is so outdated that the result must
      *     be written even if its status and output are unchanged
@@ -237,7 +238,7 @@ final class LocalCheck {
             ttl.reset();
         }
         HealthCheck before = view;
-        boolean first = !hasResult;
+        boolean first = !hasResult || before.output().equals(HealthCheck.OUTDATED_OUTPUT);
         hasResult = true;
         restored = false;
         resultMillis = clock.now().toEpochMilli();

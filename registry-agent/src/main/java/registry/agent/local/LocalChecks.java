@@ -393,7 +393,9 @@ final class LocalChecks implements AutoCloseable {
         if (closed) {
             return null;
         }
-        String output = discardOutput ? "" : result.output();
+        // The servers and remote aliases recognize an outdated result by its output.
+        boolean isOutdated = result.output().equals(HealthCheck.OUTDATED_OUTPUT);
+        String output = discardOutput && !isOutdated ? "" : result.output();
         long maxChars = (long) scheduler.outputMaxSize(check.definition) + OUTPUT_MARGIN_CHARS;
 
         if (output.length() > maxChars) {

@@ -88,12 +88,13 @@ final class CascadingDeletes {
     }
 
     /**
-     * Returns whether a check is critical only because this command has ended its node's failure.
+     * Returns whether a check is critical only because its result predates its node's failure. The
+     * command that ends the failure marks such results, unless the returning agent is faster.
      */
     private static boolean isOutdated(Tx tx, HealthCheck check) {
         HealthCheck serf = CatalogTable.check(tx, check.node(), HealthCheck.SERF_HEALTH);
         return check.output().equals(HealthCheck.OUTDATED_OUTPUT)
                 && serf != null
-                && serf.modifyIndex() == tx.index();
+                && (serf.modifyIndex() == tx.index() || serf.status().equals(HealthCheck.CRITICAL));
     }
 }

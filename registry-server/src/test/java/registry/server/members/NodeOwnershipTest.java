@@ -10,6 +10,8 @@ import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
@@ -79,6 +81,37 @@ class NodeOwnershipTest {
         markAlive();
 
         assertThat(CatalogTable.check(state, name, "disk").since()).isEqualTo(failure);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void sessionSurvivesAnOutdatedResultButNotTheNextFailure(boolean isAgentFirst) {
+        state = State.empty();
+        name = "host";
+        install(new Random(1));
+        report(HealthCheck.PASSING, "");
+        createSession("disk");
+        fail();
+
+        if (isAgentFirst) {
+            report(HealthCheck.CRITICAL, HealthCheck.OUTDATED_OUTPUT);
+        }
+        markAlive();
+        report(HealthCheck.CRITICAL, HealthCheck.OUTDATED_OUTPUT);
+        assertThat(state.table(SessionTable.SESSIONS).rows()).hasSize(1);
+
+        report(HealthCheck.CRITICAL, "disk full");
+        assertThat(state.table(SessionTable.SESSIONS).rows()).isEmpty();
+    }
+
+    private void report(String status, String output) {
+        HealthCheck check =
+                HealthCheck.of(c -> {
+                    c.checkId = "disk";
+                    c.status = status;
+                    c.output = output;
+                });
+        register(null, List.of(check));
     }
 
     @Test

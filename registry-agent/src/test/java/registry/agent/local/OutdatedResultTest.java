@@ -1,0 +1,104 @@
+package registry.agent.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
+import static registry.agent.local.LocalFixture.await;
+import static registry.api.HealthCheck.OUTDATED_OUTPUT;
+import static registry.common.acl.Authorizer.ALLOW_ALL;
+
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.check.Checks;
+import registry.api.HealthCheck;
+import registry.common.task.VirtualClock;
+
+/**
+ * Tests the first failure after an outdated result. It changes only the check's output, but the
+ * servers need it to invalidate sessions. The clock never reaches {@code check_update_interval}.
+ */
+class OutdatedResultTest {
+    private static final Duration TTL = Duration.ofSeconds(30);
+
+    private final FakeServers servers = new FakeServers();
+    private final VirtualClock clock = new VirtualClock();
+
+    @AutoClose private LocalFixture local;
+
+    @BeforeEach
+    void open(@TempDir Path dir) throws Exception {
+        local = LocalFixture.open(dir, servers, clock, NO_DEFINITIONS);
+        await(() -> assertThat(local.state.nameProblem()).isEmpty());
+    }
+
+    @Test
+    void failedRunAfterARebootIsSyncedImmediately() throws Exception {
+        try (var application = new ServerSocket(0, 9, InetAddress.getLoopbackAddress())) {
+            String address = "127.0.0.1:" + application.getLocalPort();
+            local.state.addCheck(ALLOW_ALL, Checks.tcp("app", Duration.ofHours(1), address));
+            await(() -> assertThat(listed().status()).isEqualTo("passing"));
+        }
+
+        reboot();
+
+        await(() -> assertThat(listed().output()).contains("connection refused"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"reboot, false", "reboot, true", "partition, false", "partition, true"})
+    void expiredTtlIsSyncedImmediately(String cause, boolean discardsOutput) throws Exception {
+        outdateTtlCheck(cause, discardsOutput);
+
+        clock.advance(TTL);
+
+        await(() -> assertThat(listed().output()).isNotEqualTo(OUTDATED_OUTPUT));
+        assertThat(listed().status()).isEqualTo("critical");
+    }
+
+    @Test
+    void onlyTheFirstReportedFailureIsSyncedImmediately() throws Exception {
+        outdateTtlCheck("partition", false);
+
+        local.state.updateTtl(ALLOW_ALL, "app", "critical", "first");
+        local.state.updateTtl(ALLOW_ALL, "app", "critical", "second");
+
+        assertThat(listed().output()).isEqualTo("first");
+    }
+
+    private void outdateTtlCheck(String cause, boolean discardsOutput) throws Exception {
+        local.state.discardCheckOutput(discardsOutput);
+        local.state.addCheck(ALLOW_ALL, Checks.ttl("app", TTL));
+        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
+        clock.advance(Duration.ofSeconds(1));
+        if (cause.equals("reboot")) {
+            reboot();
+            local.state.discardCheckOutput(discardsOutput);
+        } else {
+            HealthCheck marked =
+                    ServiceMapper.withResult(listed(), "critical", clock.now(), OUTDATED_OUTPUT);
+            servers.registerExternally("n1", null, marked);
+        }
+        await(() -> assertThat(local.state.checks().get("app").status()).isEqualTo("critical"));
+        // The registration of another node check waits for a push of the outdated result.
+        local.state.addCheck(ALLOW_ALL, Checks.ttl("other", Duration.ofHours(1)));
+        assertThat(listed().output()).isEqualTo(OUTDATED_OUTPUT);
+    }
+
+    private void reboot() throws InterruptedException {
+        LocalStore.Changes changes = local.store.changes();
+        changes.putBootId("earlier");
+        changes.submit();
+        local.restart(NO_DEFINITIONS);
+    }
+
+    private HealthCheck listed() {
+        return servers.checks("n1").get("app");
+    }
+}
