@@ -57,10 +57,13 @@ final class LocalCheck {
 
     long resultMillis;
 
+    /** Whether the last result is {@link Origin#PROVISIONAL} or was restored from disk. */
+    boolean isProvisional = true;
+
     /**
      * Whether the period of {@code deregister_critical_service_after} is running. A critical result
-     * without it is <em>provisional</em>: it is outdated, or from before the last restart or
-     * registration.
+     * starts it unless it is provisional. Any other result ends it, and so does a registration of
+     * this check.
      */
     boolean isFailing;
 
@@ -114,6 +117,7 @@ final class LocalCheck {
         view = ServiceMapper.withResult(view, status, last.since(), last.output());
         hasResult = old.hasResult;
         restored = old.restored;
+        isProvisional = old.isProvisional;
         resultMillis = old.resultMillis;
         storedDeadlineMillis = old.storedDeadlineMillis;
     }
@@ -155,7 +159,7 @@ final class LocalCheck {
      * @param before the previous status
      * @param first whether this is the check's first result, or the first after an outdated one.
      *     Such a failure may change only the output, but it must invalidate sessions immediately.
-     * @param newPeriod whether {@link #isFailing} has changed
+     * @param newOrigin whether {@link #isProvisional} has changed
      * @param rowIsOld whether the TTL deadline in the database is so outdated that the result must
      *     be written even if its status and output are unchanged
      */
@@ -166,10 +170,10 @@ final class LocalCheck {
             boolean first,
             boolean newStatus,
             boolean newOutput,
-            boolean newPeriod,
+            boolean newOrigin,
             boolean rowIsOld) {
         boolean affectsAliases() {
-            return newStatus || newOutput || newPeriod;
+            return newStatus || newOutput || newOrigin;
         }
 
         boolean needsWrite() {
@@ -242,8 +246,10 @@ final class LocalCheck {
         hasResult = true;
         restored = false;
         resultMillis = clock.now().toEpochMilli();
+        boolean wasProvisional = isProvisional;
+        isProvisional = origin == Origin.PROVISIONAL;
         boolean wasFailing = isFailing;
-        isFailing = status.equals(HealthCheck.CRITICAL) && origin != Origin.PROVISIONAL;
+        isFailing = status.equals(HealthCheck.CRITICAL) && !isProvisional;
         if (isFailing && !wasFailing) {
             failingSinceNanos = clock.nanos();
         }
@@ -262,7 +268,7 @@ final class LocalCheck {
                 first,
                 newStatus,
                 newOutput,
-                isFailing != wasFailing,
+                isProvisional != wasProvisional,
                 isStoredDeadlineStale());
     }
 

@@ -128,7 +128,6 @@ final class LocalChecks implements AutoCloseable {
                 return null;
             }
             changeSet.finish();
-            restartDeregistrationPeriods(changeSet);
             catalogSync.invalidate(changeSet);
             changeSet.removed().forEach(memory::countOutput);
             addCheckRows(changeSet, rows);
@@ -145,22 +144,6 @@ final class LocalChecks implements AutoCloseable {
         localTables.notifyWatchers();
         aliasUpdates.forEach(Runnable::run);
         return applied;
-    }
-
-    /**
-     * Gives a service that was registered through the API a whole period for each of its checks.
-     * The checks in the registration wait for their next failure. For the others, the period starts
-     * now, because an expired TTL does not fail again.
-     */
-    private void restartDeregistrationPeriods(ChangeSet changeSet) {
-        for (LocalService service : changeSet.services()) {
-            for (String id : service.checkIds) {
-                LocalCheck check = localTables.checkEntry(id);
-                if (check != null && service.source == LocalState.Source.API) {
-                    check.failingSinceNanos = clock.nanos();
-                }
-            }
-        }
     }
 
     private static String outputForLog(String output) {

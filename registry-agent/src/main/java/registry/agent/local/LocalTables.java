@@ -233,7 +233,7 @@ final class LocalTables {
                         .map(check -> entry(check.checkId()))
                         .toList();
         return !critical.isEmpty()
-                && critical.stream().allMatch(check -> check.hasResult && !check.isFailing);
+                && critical.stream().allMatch(check -> check.hasResult && check.isProvisional);
     }
 
     /**

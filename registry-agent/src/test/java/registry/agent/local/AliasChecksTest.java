@@ -84,6 +84,19 @@ class AliasChecksTest {
         assertThat(local.state.services()).hasSize(cause.equals("failing target") ? 0 : 1);
     }
 
+    @Test
+    void outageOfTheServersEndsThePeriodOfARemoteAlias() {
+        setRemote("critical", "");
+        register("web", remoteAlias(json -> json.put("DeregisterCriticalServiceAfter", "1m")));
+        await(() -> assertThat(alias().output()).startsWith("Aliased check"));
+
+        servers.down();
+        await(() -> assertThat(alias().output()).startsWith("Failure checking"));
+        clock.advance(Duration.ofMinutes(2));
+
+        assertThat(local.state.services()).containsOnlyKeys("web");
+    }
+
     private void register(String id, CheckDefinition... checks) {
         local.state.addService(ALLOW_ALL, service(id, id, checks), false);
     }

@@ -28,6 +28,13 @@ class CriticalServiceReaperTest {
     private static final Duration MINUTE = Duration.ofMinutes(1);
     private static final CheckDefinition BEAT = Checks.reaped("beat", TTL, PERIOD);
     private static final ServiceDefinition WEB = service("web", "web", BEAT);
+    private static final CheckDefinition ALIAS =
+            Checks.check(
+                    "alias",
+                    json ->
+                            json.put("AliasService", "web")
+                                    .putPOJO("DeregisterCriticalServiceAfter", PERIOD));
+    private static final ServiceDefinition PROXY = service("proxy", "proxy", ALIAS);
 
     private final FakeServers servers = new FakeServers();
     private final VirtualClock clock = new VirtualClock();
@@ -61,13 +68,55 @@ class CriticalServiceReaperTest {
     }
 
     @Test
-    void registrationRestartsThePeriodOfChecksThatItDoesNotList() {
+    void registrationKeepsThePeriodOfChecksThatItDoesNotList() {
         register(WEB);
         clock.advance(TTL.plus(PERIOD).minus(MINUTE));
 
         register(service("web", "web"));
 
-        assertRemovedAfter(PERIOD, "web");
+        assertRemovedAfter(MINUTE, "web");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void registrationOfItsTargetKeepsThePeriodOfAnAlias(boolean isRedefined) {
+        register(service("web", "web", Checks.ttl("beat", TTL)));
+        report("critical");
+        register(PROXY);
+        clock.advance(PERIOD.minus(MINUTE));
+
+        register(service("web", "web", Checks.ttl("beat", TTL.plusSeconds(isRedefined ? 1 : 0))));
+
+        clock.advance(MINUTE.minusSeconds(1));
+        assertThat(local.state.services()).containsOnlyKeys("web", "proxy");
+        clock.advance(MINUTE);
+        assertThat(local.state.services()).containsOnlyKeys("web");
+    }
+
+    @Test
+    void registrationOfAnAliasRestartsItsPeriod() {
+        register(PROXY);
+        clock.advance(PERIOD.minus(MINUTE));
+
+        register(PROXY);
+
+        assertRemovedAfter(PERIOD, "proxy");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void restoredFailureOfItsTargetStartsNoPeriodForAnAlias(boolean isRedefined) throws Exception {
+        register(WEB);
+        report("critical");
+        register(PROXY);
+        local.restart(NO_DEFINITIONS);
+        Duration ttl = TTL.plusSeconds(isRedefined ? 1 : 0);
+        register(service("web", "web", Checks.reaped("beat", ttl, PERIOD)));
+        clock.advance(PERIOD.plus(MINUTE));
+
+        report("critical");
+
+        assertRemovedAfter(PERIOD, "web", "proxy");
     }
 
     @Test
@@ -111,17 +160,7 @@ class CriticalServiceReaperTest {
     void outdatedResultStartsNoPeriodButTheEndOfTheTtlDoes(String cause) throws Exception {
         register(WEB);
         report("passing");
-        register(
-                service(
-                        "proxy",
-                        "proxy",
-                        Checks.check(
-                                "alias",
-                                json ->
-                                        json.put("AliasService", "web")
-                                                .putPOJO(
-                                                        "DeregisterCriticalServiceAfter",
-                                                        PERIOD))));
+        register(PROXY);
         clock.advance(Duration.ofSeconds(1));
 
         switch (cause) {

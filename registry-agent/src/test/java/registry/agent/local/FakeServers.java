@@ -175,6 +175,7 @@ public final class FakeServers implements ServerClient {
 
     synchronized void down() {
         up = false;
+        notifyAll();
     }
 
     synchronized void up() {
