@@ -270,25 +270,18 @@ final class CatalogSync implements AutoCloseable {
             prerequisites = writes.isEmpty() ? List.of() : order.prerequisites(group, hasSynced);
             severity = PushOrder.severity(group, localTables.desiredState(group));
         }
-        if (!prerequisites.stream().allMatch(this::canWithdraw)) {
+        if (!prerequisites.stream().allMatch(this::isRejectedService)) {
             held.add(group);
             return false;
         }
         held.remove(group);
-        Push push =
-                Push.of(
-                        group,
-                        severity,
-                        prerequisites,
-                        writes,
-                        waiters.getOrDefault(group, List.of()));
+        Push push = Push.of(group, severity, writes, waiters.getOrDefault(group, List.of()));
         if (couldOvertake(push)) {
             return false;
         }
         copy.startPush(group);
         waiters.remove(group);
         inFlight.put(group, push);
-        push.withdrawn().forEach(service -> inFlight.put(service, push));
         checksInFlight.addAll(push.checkIds());
         backgroundPushes += push.waiters().isEmpty() ? 1 : 0;
         sendNext(push);
@@ -299,7 +292,8 @@ final class CatalogSync implements AutoCloseable {
         return rejections.containsKey(group) && !order.isUncertain(group);
     }
 
-    private boolean canWithdraw(String group) {
+    /** Returns whether the servers have rejected a service, and no new attempt is in flight. */
+    private boolean isRejectedService(String group) {
         return !group.equals(NODE) && rejections.containsKey(group) && !inFlight.containsKey(group);
     }
 
@@ -433,7 +427,6 @@ final class CatalogSync implements AutoCloseable {
 
     private void endPush(Push push) {
         inFlight.remove(push.group());
-        push.withdrawn().forEach(inFlight::remove);
         push.checkIds().forEach(checksInFlight::remove);
         backgroundPushes -= push.waiters().isEmpty() ? 1 : 0;
     }

@@ -13,7 +13,6 @@ import registry.api.Node;
  * The writes of one group, which are sent one after another.
  *
  * @param severity the status of the group after the last write
- * @param withdrawn the services that the node's push removes first; see {@link PushOrder}
  * @param remaining the writes that have not been acknowledged; the first one is in flight
  * @param checkIds the lowercase IDs of the checks in all writes
  * @param node the node that one of the writes updates, or null
@@ -22,7 +21,6 @@ import registry.api.Node;
 record Push(
         String group,
         Severity severity,
-        List<String> withdrawn,
         Deque<CatalogWrite> remaining,
         boolean changesService,
         List<String> checkIds,
@@ -32,7 +30,6 @@ record Push(
     static Push of(
             String group,
             Severity severity,
-            List<String> withdrawn,
             List<CatalogWrite> writes,
             List<CompletableFuture<Boolean>> waiters) {
         List<String> checkIds = new ArrayList<>();
@@ -45,13 +42,10 @@ record Push(
                 node = register.node();
             }
         }
-        Deque<CatalogWrite> remaining = new ArrayDeque<>(writes);
-        withdrawn.forEach(id -> remaining.addFirst(new CatalogWrite.Deregister(id, "")));
         return new Push(
                 group,
                 severity,
-                withdrawn,
-                remaining,
+                new ArrayDeque<>(writes),
                 changesService,
                 checkIds,
                 node,

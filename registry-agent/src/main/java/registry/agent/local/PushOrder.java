@@ -22,9 +22,8 @@ import registry.api.HealthCheck;
  *       may not show it.
  * </ol>
  *
- * <p>A group only waits for a worse one, so there is no cycle. Nothing waits for a rejected write:
- * a rejected node check is ignored, and a rejected service is withdrawn from the catalog until the
- * servers accept it.
+ * <p>A group only waits for a worse one, so there is no cycle. Nothing waits for a node check or a
+ * service that the servers reject, so the catalog can show the affected instances as too healthy.
  *
  * <p>This class is not thread-safe. Callers of the queries hold the lock of the tables.
  */

@@ -311,10 +311,6 @@ class CatalogSyncSimulationTest {
                     // first, because the service's token may not replace the previous one.
                     return;
                 }
-                if (rejections.containsKey(target.serviceId())) {
-                    // The agent withdraws a rejected instance that would otherwise pass.
-                    return;
-                }
                 assertThat(written.containsKey(id) && existsLocallySince(id, written.get(id)))
                         .as("an old deregistration removes the current %s", id)
                         .isFalse();

@@ -288,6 +288,27 @@ class CatalogSyncTest {
         assertThat(servers.services("n1")).containsKeys("bad", "good");
     }
 
+    @ParameterizedTest
+    @CsvSource({"warning", "critical"})
+    void rejectedServiceKeepsItsEntryWhenANodeCheckRecovers(String status) throws Exception {
+        LocalState state = open(NO_DEFINITIONS);
+        LocalFixture.await(() -> assertThat(state.nameProblem()).isEmpty());
+        state.addCheck(ALLOW_ALL, Checks.ttl("load", TTL, "passing"));
+        state.addService(ALLOW_ALL, service("web", "web", Checks.ttl("t", TTL, "passing")), false);
+        servers.rejectService(
+                "web", new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found"));
+        state.updateTtl(ALLOW_ALL, "load", status, "");
+        state.updateTtl(ALLOW_ALL, "t", status, "");
+
+        state.updateTtl(ALLOW_ALL, "load", "passing", "");
+
+        assertThat(servers.status("n1", "load")).isEqualTo("passing");
+        assertThat(servers.services("n1")).containsKey("web");
+        servers.rejectService("");
+        state.addService(ALLOW_ALL, service("web", "web"), false);
+        assertThat(servers.status("n1", "t")).isEqualTo(status);
+    }
+
     @Test
     void internalErrorForSomeServicesDoesNotBlockOthers() throws Exception {
         servers.failInternally("bad");

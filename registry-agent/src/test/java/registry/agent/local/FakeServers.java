@@ -63,7 +63,8 @@ public final class FakeServers implements ServerClient {
         if (isNameReserved) {
             throw new ApiException(ApiException.Kind.NAME_RESERVED, "reserved");
         }
-        if (r.service() != null && r.service().id().equals(rejectedServiceId)) {
+        if ((r.service() != null && r.service().id().equals(rejectedServiceId))
+                || r.checks().stream().anyMatch(this::belongsToRejectedService)) {
             throw rejection;
         }
         if (failingPrefix != null
@@ -102,6 +103,10 @@ public final class FakeServers implements ServerClient {
             row.checks.remove(check.checkId());
             row.checks.put(check.checkId(), check);
         }
+    }
+
+    private boolean belongsToRejectedService(HealthCheck check) {
+        return !rejectedServiceId.isEmpty() && check.serviceId().equals(rejectedServiceId);
     }
 
     private void deregister(CatalogDeregistration d) {
@@ -190,7 +195,7 @@ public final class FakeServers implements ServerClient {
         upAfterObserved = true;
     }
 
-    /** Rejects registrations of the given service from now on. */
+    /** Rejects registrations of the given service and its checks from now on. */
     synchronized void rejectService(String serviceId) {
         rejectedServiceId = serviceId;
     }

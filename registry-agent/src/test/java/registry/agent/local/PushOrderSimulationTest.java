@@ -39,7 +39,8 @@ import registry.server.catalog.CatalogOp;
 /**
  * Checks the catalog while anti-entropy is at work. After every write, no instance is listed as
  * healthier than it has been, on the agent or in the catalog, since no request was in flight. Each
- * change touches several services and the node together, as a reload or a restart does.
+ * change touches several services and the node together, as a reload or a restart does. A service
+ * is exempt from its rejection until its next accepted push.
  */
 @Isolated
 class PushOrderSimulationTest {
@@ -113,6 +114,7 @@ class PushOrderSimulationTest {
         /** The best status with which each instance may be listed, as an index of STATUSES. */
         private final Map<String, Integer> allowed = new HashMap<>();
 
+        private Set<String> exempt = Set.of();
         private CatalogSync sync;
         private boolean hasRejections;
         private boolean isNodeDenied;
@@ -215,6 +217,8 @@ class PushOrderSimulationTest {
         private void startAgent() {
             var client = new CatalogClient(catalog, tables::node, catalog);
             sync = new CatalogSync(tables, client, clock, random);
+            exempt = Set.of();
+            sync.onRejections(rejections -> exempt = rejections.keySet());
             sync.start(_ -> {}, _ -> {});
         }
 
@@ -337,6 +341,9 @@ class PushOrderSimulationTest {
         private void checkListedInstances() {
             history.add("catalog " + listedIds() + describe(catalog.checks().stream()));
             for (String id : SERVICE_IDS) {
+                if (exempt.contains(id)) {
+                    allowed.merge(id, listedSeverity(id), Math::min);
+                }
                 if (listedSeverity(id) < allowed.get(id)) {
                     throw new AssertionError(
                             "%s is listed as %s after:%n%s"
