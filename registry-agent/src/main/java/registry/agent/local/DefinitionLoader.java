@@ -66,9 +66,9 @@ record DefinitionLoader(
                     }
                 });
 
-        ChangeSet changeSet = apply(files, rows);
+        ChangeSet changeSet = apply(files);
         changeSet.finish();
-        LocalChecks.addCheckRows(changeSet, rows);
+        localChecks.addRows(changeSet, rows);
         rows.putFileOutline(FileOutline.of(localTables));
 
         Optional<String> bootId = HostEnvironment.bootId();
@@ -170,16 +170,14 @@ record DefinitionLoader(
 
     void reload(Definitions files) {
         validate(files);
-        LocalStore.Changes rows = store.changes();
-        localChecks.change(() -> apply(files, rows), rows);
+        localChecks.change(() -> apply(files));
     }
 
     /**
-     * Makes the tables agree with the files, and adds the database writes for the services.
-     * Obsolete checks are removed before any is added, so that a check can move to another owner
-     * with its ID.
+     * Makes the tables agree with the files. Obsolete checks are removed before any is added, so
+     * that a check can move to another owner with its ID.
      */
-    private ChangeSet apply(Definitions files, LocalStore.Changes rows) {
+    private ChangeSet apply(Definitions files) {
         requireServices(files);
         var changeSet = new ChangeSet();
         Map<String, ServiceDefinition> services = servicesById(files);
@@ -193,7 +191,6 @@ record DefinitionLoader(
             if (entry == null || entry.source != Source.FILE || !entry.definition.equals(service)) {
                 changeSet.append(
                         localTables.putService(Registrant.FILE, service, List.of(), false));
-                rows.deleteService(service.id());
             }
         }
         Collection<CheckDefinition> checks = distinctChecks(files);

@@ -115,10 +115,9 @@ final class LocalChecks implements AutoCloseable {
      *
      * @param change modifies the tables. It is called under the {@link LocalTables} lock, and
      *     returns null if there is nothing to change.
-     * @param rows the database writes for services, to which {@code change} may add
      * @return null if nothing was changed
      */
-    @Nullable Applied change(Supplier<@Nullable ChangeSet> change, LocalStore.Changes rows) {
+    @Nullable Applied change(Supplier<@Nullable ChangeSet> change) {
         ChangeSet changeSet;
         Applied applied;
         List<Runnable> aliasUpdates;
@@ -130,7 +129,8 @@ final class LocalChecks implements AutoCloseable {
             changeSet.finish();
             catalogSync.invalidate(changeSet);
             changeSet.removed().forEach(memory::countOutput);
-            addCheckRows(changeSet, rows);
+            LocalStore.Changes rows = store.changes();
+            addRows(changeSet, rows);
             if (changeSet.affectsFiles()) {
                 rows.putFileOutline(FileOutline.of(localTables));
             }
@@ -150,8 +150,16 @@ final class LocalChecks implements AutoCloseable {
         return output.strip().replaceAll(URL_PATTERN, "$1$2").replaceAll("[\\s\\p{Cntrl}]+", " ");
     }
 
-    /** Adds the database writes for the checks of a finished change. */
-    static void addCheckRows(ChangeSet changeSet, LocalStore.Changes changes) {
+    /** Adds the database writes for a finished change. Definitions from files are not stored. */
+    void addRows(ChangeSet changeSet, LocalStore.Changes changes) {
+        for (LocalService affected : changeSet.services()) {
+            LocalService current = localTables.serviceEntry(affected.group());
+            if (current != null && current.source == LocalState.Source.API) {
+                changes.putService(current.definition);
+            } else {
+                changes.deleteService(affected.group());
+            }
+        }
         for (LocalCheck check : changeSet.removed()) {
             changes.deleteCheck(check.id());
             changes.deleteResult(check.id());

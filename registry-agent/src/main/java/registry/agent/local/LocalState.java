@@ -264,22 +264,16 @@ public final class LocalState implements AutoCloseable {
                     }
                 };
         var registrant = new Registrant(new Authority.Caller(caller), Source.API, admission);
-        change(
-                () -> localTables.putService(registrant, definition, checks, replaceExistingChecks),
-                changes -> changes.putService(definition));
+        change(() -> localTables.putService(registrant, definition, checks, replaceExistingChecks));
     }
 
     /** Removes a service and its checks. Returns false if the service does not exist. */
     public boolean removeService(Authorizer caller, String id) {
-        return change(
-                () -> localTables.removeService(new Authority.Caller(caller), id),
-                changes -> changes.deleteService(id));
+        return change(() -> localTables.removeService(new Authority.Caller(caller), id));
     }
 
     private boolean deregisterIfDue(LocalCheck check) {
-        return change(
-                () -> reaper.removeIfDue(check),
-                changes -> changes.deleteService(check.definition.serviceId()));
+        return change(() -> reaper.removeIfDue(check));
     }
 
     /**
@@ -298,7 +292,7 @@ public final class LocalState implements AutoCloseable {
                     enforceCheckLimit(check.serviceId(), List.of(check));
                 };
         var registrant = new Registrant(new Authority.Caller(caller), Source.API, admission);
-        if (!change(() -> localTables.putCheck(registrant, check), changes -> {})) {
+        if (!change(() -> localTables.putCheck(registrant, check))) {
             throw ApiException.notFound("ServiceID \"" + check.serviceId() + "\" does not exist");
         }
     }
@@ -313,11 +307,8 @@ public final class LocalState implements AutoCloseable {
      */
     public void setMaintenance(Authorizer caller, String serviceId, boolean enable, String reason) {
         var authority = new Authority.Caller(caller);
-        change(
-                () ->
-                        MaintenanceMode.set(
-                                localTables, memory, authority, serviceId, enable, reason),
-                changes -> {});
+        change(() ->
+                MaintenanceMode.set(localTables, memory, authority, serviceId, enable, reason));
     }
 
     /** Rejects new checks that would exceed the per-service limit. */
@@ -366,24 +357,18 @@ public final class LocalState implements AutoCloseable {
      * exactly this ID comes before renamed checks.
      */
     public boolean removeCheck(Authorizer caller, String checkId) {
-        return change(
-                () -> localTables.removeCheck(new Authority.Caller(caller), checkId),
-                changes -> {});
+        return change(() -> localTables.removeCheck(new Authority.Caller(caller), checkId));
     }
 
     /**
      * Applies a change with {@link LocalChecks#change}. Blocks until the change is durable and a
      * push to the catalog has been attempted.
      *
-     * @param serviceRows adds the database write for the changed service, if there is one
      * @return false if there was nothing to change
      */
-    private boolean change(
-            Supplier<@Nullable ChangeSet> change, Consumer<LocalStore.Changes> serviceRows) {
+    private boolean change(Supplier<@Nullable ChangeSet> change) {
         awaitLoaded();
-        LocalStore.Changes rows = store.changes();
-        serviceRows.accept(rows);
-        LocalChecks.Applied applied = localChecks.change(change, rows);
+        LocalChecks.Applied applied = localChecks.change(change);
         if (applied == null) {
             return false;
         }
