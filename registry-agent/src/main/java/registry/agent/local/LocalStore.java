@@ -42,7 +42,7 @@ import registry.server.storage.RowBackups;
  *   <li>{@code c/ID}: a check definition
  *   <li>{@code r/ID}: the last result of a check
  *   <li>{@code f}: the {@link FileOutline}, which names the owners of the checks without a row
- *   <li>{@code w/ID}: a digest of a watch's last handled result, or its handled event IDs
+ *   <li>{@code w/ID}: the state of an event watch or a health watch
  *   <li>{@code b}: the ID of the boot in which the check results were stored
  *   <li>{@code l}: a marker that the check results were lost
  * </ul>

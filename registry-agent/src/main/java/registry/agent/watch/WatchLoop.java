@@ -17,13 +17,6 @@ public final class WatchLoop {
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
     /**
-     * How long a watch waits if its first result after an agent restart shows a change. That result
-     * may differ from the saved state only because this node has not yet re-registered its services
-     * and checks. The watch therefore waits and repeats the query before it calls the handler.
-     */
-    private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
-
-    /**
      * The wait time of each blocking query. It is sent explicitly, because the agent's {@code
      * default_query_time} may exceed {@link #REQUEST_TIMEOUT}.
      */
@@ -60,7 +53,10 @@ public final class WatchLoop {
             RegistryClient agent,
             WatchHandler handler,
             BiConsumer<IOException, Duration> errorListener) {
-        var state = new WatchState(pastEvents ? "" : definition.type(), null, saved -> {});
+        WatchState state =
+                pastEvents
+                        ? new WatchState.LastResult()
+                        : WatchState.of(definition.type(), null, _ -> {});
         this(definition, agent, handler, state, errorListener, Thread::sleep);
     }
 
@@ -110,26 +106,14 @@ public final class WatchLoop {
             }
             long current = index;
             if (Long.compareUnsigned(current, previousIndex) < 0) {
-                // The index went backward, for example after a snapshot restore. Reset it so that
-                // the next query does not block.
+                // The index went backward, for example because the cluster was replaced or the
+                // tombstone of a key has expired. Reset it so that the next query does not block.
                 index = 0;
             }
-            // Compare the result even if the index is unchanged, because the agent's default token
-            // may have changed.
-            JsonNode changes = state.changesIn(result);
-            if (changes == null) {
-                continue;
-            }
-            if (state.takeRestored()) {
-                index = 0;
-                sleeper.sleep(RESTART_SETTLE_DELAY);
-                continue;
-            }
-            state.markStarted();
-            if (!handler.handle(current, changes)) {
+            JsonNode changes = state.takeChanges(result);
+            if (changes != null && !handler.handle(current, changes)) {
                 return;
             }
-            state.markHandled(result);
         }
     }
 

@@ -26,11 +26,10 @@ import registry.common.tls.ClientTls;
  * The runner for the watches in the agent configuration. Each watch runs on a virtual thread and
  * queries the agent's own HTTP API.
  *
- * <p>A new watch calls its handler with the current state. A new event watch instead ignores the
- * events that were fired before it started. After a restart or reload, a handler is called only if
- * the result has changed. A handler failure is logged, and the handler is called again on the next
- * change or restart. A restart also repeats a call that the shutdown interrupted. {@link
- * HealthWatch} has its own rules. This class is thread-safe.
+ * <p>A watch calls its handler with the current result whenever it starts, as in Consul, because
+ * the handler's effect may not have survived a reboot. A handler failure is logged, and the handler
+ * is called again on the next change. {@linkplain WatchState.SeenEvents Event watches} and {@link
+ * HealthWatch} have their own rules. This class is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
@@ -142,12 +141,11 @@ public final class WatchRunner implements AutoCloseable {
                         .run(saved, save);
                 return;
             }
-            var state = new WatchState(definition.type(), saved, save);
             new WatchLoop(
                             definition,
                             client,
-                            (index, result) -> handle(definition, handler, state, index, result),
-                            state,
+                            (index, result) -> handle(definition, handler, index, result),
+                            WatchState.of(definition.type(), saved, save),
                             errorListener,
                             Thread::sleep)
                     .run();
@@ -191,21 +189,15 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     private static boolean handle(
-            WatchDefinition definition,
-            WatchHandler handler,
-            WatchState state,
-            long index,
-            JsonNode result)
+            WatchDefinition definition, WatchHandler handler, long index, JsonNode result)
             throws InterruptedException {
         try {
             handler.handle(index, result);
         } catch (IOException e) {
             if (Thread.interrupted()) {
-                // Stopping the watch closed the handler's connection. The result must not be
-                // recorded as handled, so that it is delivered again after a restart.
+                // Stopping the watch closed the handler's connection.
                 throw new InterruptedException();
             }
-            state.markFailed();
             log.error(
                     "Failed to run watch handler: type={} error=\"{}\"",
                     definition.type(),

@@ -4,8 +4,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Persistent storage for the state of each watch, so that an agent restart does not run handlers
- * for unchanged results.
+ * Persistent storage for the state of event and health watches, so that an agent restart repeats no
+ * event or notification.
  */
 public interface WatchStore {
     /** Returns the stored state of a watch, or null if there is none. */

@@ -32,7 +32,6 @@ class WatchLoopTest {
     private final List<Duration> delays = Collections.synchronizedList(new ArrayList<>());
     private FakeAgent agent;
     private final Map<String, String> saved = new ConcurrentHashMap<>();
-    private volatile Runnable onSleep = () -> {};
     private Thread thread;
 
     @BeforeEach
@@ -61,13 +60,10 @@ class WatchLoopTest {
                         watch(json),
                         client,
                         (index, result) -> handled.add(index + " " + result),
-                        new WatchState(
+                        WatchState.of(
                                 watch(json).type(), saved.get("w"), seen -> saved.put("w", seen)),
                         (e, retry) -> {},
-                        time -> {
-                            delays.add(time);
-                            onSleep.run();
-                        });
+                        delays::add);
         thread =
                 Thread.ofVirtual()
                         .start(() -> {
@@ -118,7 +114,9 @@ class WatchLoopTest {
                 .startsWith("/v1/catalog/services", "/v1/catalog/services?wait=300s&index=3");
     }
 
-    /** Such a result follows a change of the agent's default token. */
+    /**
+     * Such a result follows a change of the token's permissions or of the agent's default token.
+     */
     @Test
     void handlesChangedResultWithSameIndex() throws InterruptedException {
         agent.set(3, 200, "{\"web\":[]}");
@@ -165,28 +163,6 @@ class WatchLoopTest {
         assertThat(delays).isEmpty();
     }
 
-    @Test
-    void handlesOnlyRealChangesAfterRestart() throws InterruptedException {
-        agent.set(3, 200, "[{\"Node\":\"a\",\"ModifyIndex\":3}]");
-        run("{\"type\": \"nodes\"}");
-        assertThat(next()).startsWith("3 ");
-        await().until(() -> saved.size() == 1);
-        stopWatch();
-        // The agent's node is missing from the first result after the restart.
-        agent.set(4, 200, "[]");
-        onSleep = () -> agent.set(5, 200, "[{\"Node\":\"a\",\"ModifyIndex\":5}]");
-        run("{\"type\": \"nodes\"}");
-        await().until(() -> agent.requests().contains("/v1/catalog/nodes?wait=300s&index=5"));
-        agent.set(6, 200, "[{\"Node\":\"b\",\"ModifyIndex\":6}]");
-        assertThat(next()).startsWith("6 ");
-        onSleep = () -> {};
-        agent.set(7, 200, "[]");
-        assertThat(next()).startsWith("7 ");
-        await().until(() -> agent.requests().contains("/v1/catalog/nodes?wait=300s&index=7"));
-        agent.set(8, 200, "[{\"Node\":\"c\"}]");
-        assertThat(next()).startsWith("8 ");
-    }
-
     // A handler that queries the API itself may have seen the state between the two results.
     @ParameterizedTest
     @CsvSource({"nodes", "keyprefix"})
@@ -197,13 +173,6 @@ class WatchLoopTest {
         assertThat(next()).startsWith("3 ");
         agent.set(5, 200, "[{\"ModifyIndex\":5}]");
         assertThat(next()).startsWith("5 ");
-        stopWatch();
-
-        agent.set(7, 200, "[{\"ModifyIndex\":7}]");
-        run(watch);
-        await().until(() -> agent.requests().stream().anyMatch(each -> each.endsWith("index=7")));
-        agent.set(9, 200, "[{\"ModifyIndex\":9}]");
-        assertThat(next()).startsWith("9 ");
     }
 
     private void stopWatch() throws InterruptedException {
@@ -239,6 +208,21 @@ class WatchLoopTest {
                         "/v1/catalog/services?wait=300s&index=900",
                         "/v1/catalog/services",
                         "/v1/catalog/services?wait=300s&index=5");
+    }
+
+    // The index of a prefix falls when the tombstone of a deleted key expires.
+    @Test
+    void skipsUnchangedResultWithLowerIndex() throws InterruptedException {
+        agent.set(14, 200, "[{\"Key\":\"a/1\",\"ModifyIndex\":11}]");
+        run("{\"type\": \"keyprefix\", \"prefix\": \"a/\"}");
+        assertThat(next()).startsWith("14 ");
+        await().until(() -> agent.requests().size() == 2);
+
+        agent.set(11, 200, "[{\"Key\":\"a/1\",\"ModifyIndex\":11}]");
+        await().until(() -> agent.requests().getLast().endsWith("index=11"));
+        agent.set(12, 200, "[{\"Key\":\"a/1\",\"ModifyIndex\":12}]");
+
+        assertThat(next()).startsWith("12 ");
     }
 
     @Test

@@ -3,15 +3,11 @@ package registry.agent.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
-import static registry.testsupport.Waits.WAIT_MILLIS;
 import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +22,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.WatchDefinition;
 import registry.api.json.Json;
 import registry.common.tls.ClientTls;
@@ -35,11 +33,11 @@ class WatchRunnerTest {
     private FakeAgent agent;
     private WatchRunner watchRunner;
 
+    private final Map<String, String> rows = new ConcurrentHashMap<>();
+
     /** An in-memory store. */
     private final WatchStore store =
             new WatchStore() {
-                private final Map<String, String> rows = new ConcurrentHashMap<>();
-
                 @Override
                 public @Nullable String seen(String watch) {
                     return rows.get(watch);
@@ -130,88 +128,55 @@ class WatchRunnerTest {
         assertThat(directory.resolve("b")).hasContent("1\n{}\n");
     }
 
-    @Test
-    void runsOnlyNewWatchesAfterRestartWithoutChanges() {
-        watchRunner.reload(List.of(appending("a"), appending("b")));
-        await().untilAsserted(() -> assertThat(text("a") + text("b")).isEqualTo("1\n{}\n1\n{}\n"));
-        await().until(() -> agent.requests().size() == 4);
-        watchRunner.close();
-        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
-        watchRunner.reload(List.of(appending("a"), appending("c")));
-        await().untilAsserted(() -> assertThat(text("c")).isEqualTo("1\n{}\n"));
-        watchRunner.reload(List.of(appending("a"), appending("b"), appending("c")));
-        await().untilAsserted(() -> assertThat(text("b")).isEqualTo("1\n{}\n1\n{}\n"));
-        agent.set(2, 200, "{\"x\": []}");
-        await().untilAsserted(() -> assertThat(text("a")).isEqualTo("1\n{}\n2\n{\"x\":[]}\n"));
-    }
-
-    @Test
-    void repeatsHttpDeliveryAfterRestartWhenShutdownInterruptedIt() throws IOException {
-        try (var hook = new ServerSocket(0, 9, InetAddress.getLoopbackAddress())) {
-            hook.setSoTimeout(WAIT_MILLIS);
-            WatchDefinition definition =
-                    watch(
-                            """
-                            {"type": "services", "handler_type": "http",
-                             "http_handler_config": {"path": "http://127.0.0.1:%d/", "timeout": "1m"}}
-                            """
-                                    .formatted(hook.getLocalPort()));
-            watchRunner.reload(List.of(definition));
-            try (Socket unanswered = hook.accept()) {
-                assertThat(unanswered.getInputStream().readNBytes(4)).asString().isEqualTo("POST");
-                watchRunner.close();
-            }
-            watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
-            watchRunner.reload(List.of(definition));
-            try (Socket repeated = hook.accept()) {
-                assertThat(repeated.getInputStream().readNBytes(4)).asString().isEqualTo("POST");
-            }
-        }
-    }
-
-    // systemd sends SIGTERM to all processes of a unit, so the handler can exit before the agent
-    // stops the watch.
-    @Test
-    void repeatsCallAfterRestartUntilItHasSucceeded() throws IOException {
-        Path script = directory.resolve("handler");
-        Files.writeString(script, "kill -TERM $$");
+    @ParameterizedTest
+    @ValueSource(strings = {"keyprefix", "nodes"})
+    void callsHandlerAtEveryStartAndStoresNothing(String type) throws IOException {
         WatchDefinition definition =
                 watch(
                         """
-                        {"type": "keyprefix", "prefix": "a/", "args": ["/bin/sh", "%s"]}
+                        {"type": "%s", "handler": "cat >> %s"}
                         """
-                                .formatted(script));
-        agent.set(3, 404, "absent");
-        restartUntilBlocked(definition);
-
-        Files.writeString(script, "echo called >> " + directory.resolve("calls"));
-        restartUntilBlocked(definition);
-        assertThat(text("calls")).isEqualTo("called\n");
+                                .formatted(type, directory.resolve("calls")));
+        agent.set(3, 200, "[]");
 
         restartUntilBlocked(definition);
-        assertThat(text("calls")).isEqualTo("called\n");
+        restartUntilBlocked(definition);
+
+        assertThat(text("calls").lines()).hasSize(2);
+        assertThat(rows).isEmpty();
     }
 
-    // The interrupted handler may already have applied the value that no longer exists.
+    // The handler of an event may itself restart the agent.
     @Test
-    void repeatsInterruptedCallAfterRestartWhenItsChangeWasUndone() {
+    void repeatsNoEventAfterRestartEvenIfItsCallWasInterrupted() throws IOException {
         WatchDefinition definition =
                 watch(
                         """
-                        {"type": "key", "key": "primary",
-                         "handler": "cd %s; cat > applied; if grep -q db2 applied; then sleep 600; fi"}
+                        {"type": "event", "handler": "cat >> %s; sleep 600"}
                         """
-                                .formatted(directory));
-        agent.set(3, 200, "[{\"Value\": \"db1\"}]");
+                                .formatted(directory.resolve("calls")));
+        agent.set(1, 200, "[]");
         restartUntilBlocked(definition);
-        agent.set(4, 200, "[{\"Value\": \"db2\"}]");
-        await().until(() -> text("applied").contains("db2"));
+        agent.set(2, 200, "[{\"ID\":\"a\"}]");
+        await().until(() -> text("calls").endsWith("\n"));
         watchRunner.close();
 
-        agent.set(5, 200, "[{\"Value\": \"db1\"}]");
-        restartUntilBlocked(definition);
+        agent.set(3, 200, "[{\"ID\":\"a\"},{\"ID\":\"b\"}]");
+        watchRunner.reload(List.of(definition));
 
-        assertThat(directory.resolve("applied")).content().contains("db1");
+        await().until(() -> text("calls").contains("b"));
+        assertThat(text("calls").lines()).containsExactly("[{\"ID\":\"a\"}]", "[{\"ID\":\"b\"}]");
+    }
+
+    @Test
+    void forgetsTheStateOfARemovedWatch() {
+        agent.set(1, 200, "[]");
+        restartUntilBlocked(watch("{\"type\": \"event\", \"handler\": \"true\"}"));
+        assertThat(rows).hasSize(1);
+
+        watchRunner.reload(List.of());
+
+        assertThat(rows).isEmpty();
     }
 
     /** Restarts the runner, and waits until the watch has processed its first result. */
