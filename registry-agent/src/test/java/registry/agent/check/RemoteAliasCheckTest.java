@@ -132,6 +132,29 @@ class RemoteAliasCheckTest {
         assertThat(waits).containsExactly(Duration.ofSeconds(seconds));
     }
 
+    // A change of the token's permissions can change the checks without raising the index.
+    @ParameterizedTest
+    @CsvSource({"7, 7", "5, 0"})
+    void followsTheChecksIfTheIndexDoesNotRise(long index, long nextMinIndex) throws Exception {
+        servers.registerExternally("n2", web(), check("passing"));
+        List<Long> minIndexes = new ArrayList<>();
+        ServerClient notRising =
+                request -> {
+                    minIndexes.add(request.minIndex());
+                    return servers.call(request.waiting(0, Duration.ZERO))
+                            .withIndex(minIndexes.size() == 1 ? 7 : index);
+                };
+        var alias = new RemoteAliasCheck();
+        assertThat(alias.run(context(notRising)).status()).isEqualTo("passing");
+
+        servers.registerExternally("n2", web(), check("critical"));
+
+        assertThat(alias.run(context(notRising)).status()).isEqualTo("critical");
+        alias.run(context(notRising));
+        alias.run(context(notRising));
+        assertThat(minIndexes).containsExactly(0L, 7L, nextMinIndex, index);
+    }
+
     private static Check.Context context(ServerClient client) {
         return new Check.Context(
                 Checks.alias("al", "n2", "web"), null, Duration.ZERO, 4096, client);
