@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
 import registry.agent.token.AgentTokens;
+import registry.api.AnyDatacenter;
 import registry.api.Locality;
 import registry.api.Node;
 import registry.api.compat.ConsulVersion;
@@ -53,6 +54,13 @@ public record AgentConfig(
         TransportTls.Config rpcTls,
         @Nullable SnapshotAgentConfig snapshotAgent,
         Definitions definitions) {
+    /** Returns whether {@code translate_wan_addrs} applies to the addresses of a datacenter. */
+    public boolean translatesAddressesOf(String datacenter) {
+        return wan.translateAddrs()
+                && !datacenter.equals(node.datacenter())
+                && !datacenter.equals(AnyDatacenter.NAME);
+    }
+
     public ServerConfig serverConfig(Path dataDir, String nodeId, boolean trustsMembers) {
         AclConfig aclConfig = acl.server.withTrustedMembers(trustsMembers);
         return ServerConfig.of(

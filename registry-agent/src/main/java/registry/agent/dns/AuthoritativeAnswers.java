@@ -142,7 +142,8 @@ record AuthoritativeAnswers(
         if (type == Type.SRV) {
             return response;
         }
-        RecordTarget target = RecordTarget.of(node.address(), node.taggedAddresses());
+        boolean prefersWan = config.translatesAddressesOf(datacenter);
+        RecordTarget target = RecordTarget.of(node.address(), node.taggedAddresses(), prefersWan);
         if (target != null && type != Type.TXT) {
             Record record = target.record(lookup.name(), type, nodeTtl());
             if (record != null) {

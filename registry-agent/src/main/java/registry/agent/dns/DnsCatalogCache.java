@@ -78,6 +78,7 @@ final class DnsCatalogCache {
     private static final Duration REMOTE_READ_TIMEOUT = Duration.ofSeconds(2);
 
     private final ServerClient serverClient;
+    private final AgentConfig agent;
     private final AgentConfig.Dns config;
     private final boolean mayBlock;
     private final boolean isRemote;
@@ -112,18 +113,19 @@ final class DnsCatalogCache {
      * @param mayBlock whether reads may wait for a server. If false, a read that cannot be served
      *     from memory throws {@link WouldBlockException}.
      */
-    DnsCatalogCache(ServerClient serverClient, AgentConfig.Dns config, boolean mayBlock) {
-        this(serverClient, config, mayBlock, null, false);
+    DnsCatalogCache(ServerClient serverClient, AgentConfig agent, boolean mayBlock) {
+        this(serverClient, agent, mayBlock, null, false);
     }
 
     private DnsCatalogCache(
             ServerClient serverClient,
-            AgentConfig.Dns config,
+            AgentConfig agent,
             boolean mayBlock,
             @Nullable DnsCatalogCache local,
             boolean isFailover) {
         this.serverClient = serverClient;
-        this.config = config;
+        this.agent = agent;
+        this.config = agent.dns();
         this.mayBlock = mayBlock;
         this.isFailover = isFailover;
         isRemote = local != null;
@@ -169,7 +171,7 @@ final class DnsCatalogCache {
         boolean isAny = datacenter.equals(AnyDatacenter.NAME);
         return datacenters.computeIfAbsent(
                 datacenter,
-                name -> new DnsCatalogCache(serverClient.in(name), config, mayBlock, this, isAny));
+                name -> new DnsCatalogCache(serverClient.in(name), agent, mayBlock, this, isAny));
     }
 
     /**
@@ -244,9 +246,11 @@ final class DnsCatalogCache {
     }
 
     private List<DnsInstance> instances(List<ServiceEntry> entries, String zone, long ttl) {
+        boolean prefersWan = agent.translatesAddressesOf(zone.substring(0, zone.indexOf('.')));
         var all = new ArrayList<DnsInstance>();
         for (ServiceEntry entry : entries) {
-            DnsInstance dnsInstance = DnsInstance.of(entry, zone, ttl, config.nodeMetaTxt());
+            DnsInstance dnsInstance =
+                    DnsInstance.of(entry, zone, ttl, config.nodeMetaTxt(), prefersWan);
             if (dnsInstance != null) {
                 all.add(dnsInstance);
             }

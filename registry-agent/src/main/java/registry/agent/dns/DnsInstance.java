@@ -35,8 +35,10 @@ record DnsInstance(
      * DNS name.
      *
      * @param zone the name suffix, in the form {@code DATACENTER.DOMAIN}
+     * @param prefersWan see {@link RecordTarget#of}
      */
-    static @Nullable DnsInstance of(ServiceEntry entry, String zone, long ttl, boolean metaTxt) {
+    static @Nullable DnsInstance of(
+            ServiceEntry entry, String zone, long ttl, boolean metaTxt, boolean prefersWan) {
         boolean passing =
                 entry.checks().stream()
                         .allMatch(check -> check.status().equals(HealthCheck.PASSING));
@@ -53,7 +55,8 @@ record DnsInstance(
         RecordTarget recordTarget =
                 RecordTarget.of(
                         hasServiceAddress ? entry.service().address() : entry.node().address(),
-                        tagged);
+                        tagged,
+                        prefersWan);
         if (recordTarget == null) {
             return null;
         }

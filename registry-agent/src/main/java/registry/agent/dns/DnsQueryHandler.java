@@ -57,7 +57,7 @@ final class DnsQueryHandler {
         this.mayBlock = mayBlock;
         domainQueries = metrics.sample("dns.domain_query");
         ptrQueries = metrics.sample("dns.ptr_query");
-        catalog = new DnsCatalogCache(serverClient, this.config, mayBlock);
+        catalog = new DnsCatalogCache(serverClient, config, mayBlock);
         recursors =
                 new Recursors(
                         this.config.recursion().servers(),

@@ -36,15 +36,17 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
      * @param tagged the tagged addresses, or null. If {@code address} is IPv4, the {@code lan_ipv6}
      *     or {@code wan_ipv6} entry supplies the target's IPv6 address. If it is IPv6, the {@code
      *     lan_ipv4} or {@code wan_ipv4} entry supplies the IPv4 address.
+     * @param prefersWan whether the WAN entry takes precedence over the LAN entry
      */
-    static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged) {
+    static @Nullable RecordTarget of(
+            String address, @Nullable Map<String, String> tagged, boolean prefersWan) {
         byte[] ip = DnsNames.address(address);
         if (ip != null) {
             String family = ip.length == IPV4_BYTES ? "_ipv6" : "_ipv4";
             Map<String, String> taggedAddresses = tagged == null ? Map.of() : tagged;
-            String other =
-                    taggedAddresses.getOrDefault(
-                            "lan" + family, taggedAddresses.getOrDefault("wan" + family, ""));
+            String lan = taggedAddresses.getOrDefault("lan" + family, "");
+            String wan = taggedAddresses.getOrDefault("wan" + family, "");
+            String other = lan.isEmpty() || (prefersWan && !wan.isEmpty()) ? wan : lan;
             return new RecordTarget(ip, DnsNames.address(other), null);
         }
         Name host = DnsNames.of(address);

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import registry.api.json.Json;
 import registry.common.limit.DecodingMemory;
+import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
@@ -13,8 +14,7 @@ import registry.server.preparedquery.QueryEndpoint;
 
 /**
  * A {@link ServerClient} decorator that implements {@code translate_wan_addrs}. In responses from
- * other datacenters, it replaces node and service addresses with their {@code wan} tagged
- * addresses.
+ * other datacenters, it replaces node and service addresses with their WAN tagged addresses.
  */
 public record WanAddressTranslator(ServerClient serverClient, String localDatacenter)
         implements ServerClient.Forwarding {
@@ -42,24 +42,37 @@ public record WanAddressTranslator(ServerClient serverClient, String localDatace
         return response.withBody(pretty ? Json.writePretty(body) : Json.write(body));
     }
 
-    /**
-     * Replaces the addresses in a JSON tree with their {@code wan} tagged addresses, if present. A
-     * node's tagged address is a string. A service's tagged address is an object with an address
-     * and a port.
-     */
+    /** Replaces the addresses and ports in a JSON tree with their WAN counterparts, if present. */
     private static void translate(JsonNode value) {
         if (value instanceof ObjectNode row) {
             for (String prefix : List.of("", "Service")) {
-                JsonNode wan = row.path(prefix + "TaggedAddresses").path("wan");
-                String address = wan.path("Address").asText(wan.asText());
+                JsonNode tagged = row.path(prefix + "TaggedAddresses");
+                String address = wanAddress(row.path(prefix + "Address").asText(), tagged);
                 if (!address.isEmpty()) {
                     row.put(prefix + "Address", address);
                 }
-                if (wan.path("Port").asInt() > 0) {
-                    row.put(prefix + "Port", wan.path("Port").asInt());
+                int port = tagged.path("wan").path("Port").asInt();
+                if (port > 0) {
+                    row.put(prefix + "Port", port);
                 }
             }
         }
         value.forEach(WanAddressTranslator::translate);
+    }
+
+    /**
+     * Returns {@code wan_ipv4} or {@code wan_ipv6}, according to the family of the address, or else
+     * {@code wan}, or an empty string. The first two default to the address itself, and such a
+     * default does not hide {@code wan}.
+     */
+    private static String wanAddress(String address, JsonNode tagged) {
+        String ofFamily = address(tagged.path(IpAddresses.isV6(address) ? "wan_ipv6" : "wan_ipv4"));
+        boolean isSet = !ofFamily.isEmpty() && !ofFamily.equals(address);
+        return isSet ? ofFamily : address(tagged.path("wan"));
+    }
+
+    /** Reads a tagged address, which is a string for a node and an object for a service. */
+    private static String address(JsonNode tagged) {
+        return tagged.path("Address").asText(tagged.asText());
     }
 }

@@ -431,7 +431,7 @@ class DnsServerTest {
     @Test
     void interruptEndsWaitForAnotherReverseLookup() throws Exception {
         var silent = new SilentServers();
-        var cache = new DnsCatalogCache(silent, DnsQueryHandlerTest.config("{}").dns(), true);
+        var cache = new DnsCatalogCache(silent, DnsQueryHandlerTest.config("{}"), true);
         Thread first = Thread.startVirtualThread(new FutureTask<>(cache::serviceAddresses));
         silent.awaitCall();
         var second = new FutureTask<>(cache::serviceAddresses);
@@ -462,7 +462,7 @@ class DnsServerTest {
                                 .call(request);
                     }
                 };
-        var cache = new DnsCatalogCache(servers, DnsQueryHandlerTest.config("{}").dns(), true);
+        var cache = new DnsCatalogCache(servers, DnsQueryHandlerTest.config("{}"), true);
         List<String> tokens = List.of("old", "old", "new");
         var lookups = new ArrayList<Future<Map<String, String>>>();
         for (String secret : tokens) {
