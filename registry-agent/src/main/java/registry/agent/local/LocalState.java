@@ -429,12 +429,18 @@ public final class LocalState implements AutoCloseable {
      * Blocks until loading is complete, so that callers cannot see or modify partially loaded
      * state. Without this wait, the loader could mistake a concurrent API registration for a
      * definition from a file.
+     *
+     * @throws ApiException INTERNAL if the wait is interrupted or this object is closed
      */
     private void awaitLoaded() {
         try {
             loaded.await();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+            // The latch also throws if it is open and the thread was interrupted earlier.
+            if (loaded.getCount() > 0) {
+                throw new ApiException(ApiException.Kind.INTERNAL, "the agent is starting", e);
+            }
         }
         if (closed) {
             throw new ApiException(ApiException.Kind.INTERNAL, "the agent is shutting down");

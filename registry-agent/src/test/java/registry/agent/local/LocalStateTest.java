@@ -858,19 +858,37 @@ class LocalStateTest {
     }
 
     @Test
+    void interruptedRequestFailsOnlyUntilStateIsLoaded() throws Exception {
+        try (var early = unloaded(local.store)) {
+            Thread.currentThread().interrupt();
+            assertThatThrownBy(early::services).hasMessageContaining("the agent is starting");
+            assertThat(Thread.interrupted()).isTrue();
+
+            early.load(NO_DEFINITIONS);
+
+            Thread.currentThread().interrupt();
+            assertThat(early.services()).isEmpty();
+            assertThat(Thread.interrupted()).isTrue();
+        }
+    }
+
+    private LocalState unloaded(LocalStore store) {
+        return new LocalState(
+                LocalFixture.config(Duration.ZERO),
+                LocalFixture.node(),
+                store,
+                servers,
+                source -> "",
+                clock,
+                new SplittableRandom(1));
+    }
+
+    @Test
     void blocksRegistrationUntilStateIsLoaded() throws Exception {
         add(service("old", "old"));
         local.close();
         try (var nodeStore = NodeStore.open(dir);
-                var early =
-                        new LocalState(
-                                LocalFixture.config(Duration.ZERO),
-                                LocalFixture.node(),
-                                new LocalStore(nodeStore),
-                                servers,
-                                source -> "",
-                                clock,
-                                new SplittableRandom(1))) {
+                var early = unloaded(new LocalStore(nodeStore))) {
             Thread registering =
                     Thread.ofVirtual()
                             .start(() -> early.addService(ALLOW_ALL, service("new", "new"), false));
