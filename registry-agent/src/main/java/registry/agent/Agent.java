@@ -177,6 +177,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     new NodeClient(servers, storage.tokens, config.node().name()),
                                     this::serviceToken,
                                     Clock.SYSTEM,
+                                    Clock.SYSTEM,
                                     new Random()));
             local.onRejections(reason ->
                     cluster.members.announce(MembershipView.REJECTED_SERVICE_PREFIX, reason));

@@ -78,7 +78,6 @@ class BackgroundWorkTest {
                     "DnsServer",
                     "HttpApi",
                     "JraftNode",
-                    "LocalState",
                     "RpcServer",
                     "ServerClient",
                     "ThrottledBody",

@@ -61,6 +61,7 @@ public final class LocalState implements AutoCloseable {
     private final AgentConfig config;
     private final LocalStore store;
     private final ServerClient serverClient;
+    private final Clock syncClock;
     private final LocalTables localTables;
     private final CheckScheduler scheduler;
     private final CatalogSync catalogSync;
@@ -82,6 +83,9 @@ public final class LocalState implements AutoCloseable {
      * @param node this node, as returned by {@link AgentConfig#catalogNode}
      * @param serviceToken returns the ACL token for services that define none, or an empty string
      *     to use the agent's token
+     * @param clock the clock for check results, TTLs and deregistration periods
+     * @param syncClock the clock for anti-entropy. It must run tasks on threads of its own, because
+     *     a registration blocks until they have pushed it.
      */
     public LocalState(
             AgentConfig config,
@@ -90,9 +94,11 @@ public final class LocalState implements AutoCloseable {
             ServerClient serverClient,
             Function<Source, String> serviceToken,
             Clock clock,
+            Clock syncClock,
             RandomGenerator random) {
         this.config = config;
         this.store = store;
+        this.syncClock = syncClock;
         this.serverClient = serverClient;
         this.localTables = new LocalTables(node, serviceToken);
         long budget = MemoryBudget.LOCAL_STATE.bytes();
@@ -105,8 +111,8 @@ public final class LocalState implements AutoCloseable {
                         config.checks().tls());
         var catalog =
                 new CatalogClient(
-                        serverClient, localTables::node, CatalogClient.Runner.on(Clock.SYSTEM));
-        this.catalogSync = new CatalogSync(localTables, catalog, Clock.SYSTEM, random);
+                        serverClient, localTables::node, CatalogClient.Runner.on(syncClock));
+        this.catalogSync = new CatalogSync(localTables, catalog, syncClock, random);
         this.localChecks =
                 new LocalChecks(
                         config.node().name(),
@@ -378,7 +384,8 @@ public final class LocalState implements AutoCloseable {
             // Raft log, which also covers this write.
             var _ =
                     CompletableFuture.runAsync(
-                            () -> store.sync(applied.write()), Thread::startVirtualThread);
+                            () -> store.sync(applied.write()),
+                            task -> syncClock.start("local-fsync", task));
         }
         push(applied.groups());
         store.sync(applied.write());

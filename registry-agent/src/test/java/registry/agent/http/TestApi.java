@@ -66,6 +66,7 @@ final class TestApi implements AutoCloseable {
                                 servers, () -> tokens.secret(AgentTokenType.AGENT).orElse("")),
                         source -> "",
                         Clock.SYSTEM,
+                        Clock.SYSTEM,
                         new Random(1));
         local.load(config.definitions());
         http =

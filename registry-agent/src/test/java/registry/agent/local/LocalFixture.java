@@ -97,6 +97,7 @@ final class LocalFixture implements AutoCloseable {
                         servers,
                         source -> "",
                         clock,
+                        Clock.SYSTEM,
                         new SplittableRandom(7));
         state.load(files);
     }

@@ -34,6 +34,7 @@ import registry.api.HealthCheck;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.server.storage.NodeStore;
 
@@ -880,6 +881,7 @@ class LocalStateTest {
                 servers,
                 source -> "",
                 clock,
+                Clock.SYSTEM,
                 new SplittableRandom(1));
     }
 

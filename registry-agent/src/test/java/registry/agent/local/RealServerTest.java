@@ -74,6 +74,7 @@ class RealServerTest {
                         counted(server),
                         source -> "",
                         Clock.SYSTEM,
+                        Clock.SYSTEM,
                         new SplittableRandom(1));
         state.load(FILES);
         state.startSync();
