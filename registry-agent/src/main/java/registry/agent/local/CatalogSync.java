@@ -157,6 +157,10 @@ final class CatalogSync implements AutoCloseable {
         this.lastPushNanos = clock.nanos();
         this.wakeUpNanos = lastPushNanos;
         this.loop = new Loop("anti-entropy", clock, this::step);
+    }
+
+    /** Starts pushing local changes. The catalog is not read until {@link #start}. */
+    void startPushes() {
         loop.start();
     }
 
@@ -169,7 +173,7 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Starts the full syncs.
+     * Starts the full syncs, and the pushes if they have not been started.
      *
      * @param beforeFirstSync called once with this node's checks as they appear in the catalog,
      *     before the first full sync overwrites them
@@ -185,6 +189,7 @@ final class CatalogSync implements AutoCloseable {
             started = true;
             nextFullSyncNanos = clock.nanos();
         });
+        startPushes();
     }
 
     /**

@@ -77,8 +77,8 @@ public final class LocalState implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Creates an empty local state. The caller must keep {@code store} and {@code serverClient}
-     * open until this object is closed.
+     * Creates an empty local state that does nothing until {@link #load}. The caller must keep
+     * {@code store} and {@code serverClient} open until this object is closed.
      *
      * @param node this node, as returned by {@link AgentConfig#catalogNode}
      * @param serviceToken returns the ACL token for services that define none, or an empty string
@@ -180,6 +180,7 @@ public final class LocalState implements AutoCloseable {
      *     agent
      */
     public void load(Definitions files) {
+        catalogSync.startPushes();
         replacedAtStartup = loader.load(files);
         loaded.countDown();
         localChecks.updateAliases();
