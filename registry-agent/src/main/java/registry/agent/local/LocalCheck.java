@@ -110,6 +110,10 @@ final class LocalCheck {
         return digest;
     }
 
+    boolean isDefinedBy(CheckDefinition other, LocalState.Source otherSource) {
+        return !isPlaceholder && source == otherSource && definition.equals(other);
+    }
+
     /** Copies the result of the check that this one replaces. */
     void inheritState(LocalCheck old) {
         HealthCheck last = old.view;

@@ -113,28 +113,23 @@ final class LocalChecks implements AutoCloseable {
      * Applies a change to the service and check definitions. This updates the tables, queues the
      * database write, stops the removed checks and starts the new ones.
      *
-     * @param change modifies the tables. It is called under the {@link LocalTables} lock, and
-     *     returns null if there is nothing to change.
+     * @param edit modifies the tables. It is called under the {@link LocalTables} lock, and returns
+     *     null if there is nothing to change.
      * @return null if nothing was changed
      */
-    @Nullable Applied change(Supplier<@Nullable ChangeSet> change) {
+    @Nullable Applied change(Supplier<@Nullable ChangeSet> edit) {
         ChangeSet changeSet;
         Applied applied;
         List<Runnable> aliasUpdates;
         synchronized (localTables) {
-            changeSet = change.get();
+            changeSet = edit.get();
             if (changeSet == null) {
                 return null;
             }
             changeSet.finish();
             catalogSync.invalidate(changeSet);
             changeSet.removed().forEach(memory::countOutput);
-            LocalStore.Changes rows = store.changes();
-            addRows(changeSet, rows);
-            if (changeSet.affectsFiles()) {
-                rows.putFileOutline(FileOutline.of(localTables));
-            }
-            applied = new Applied(changeSet.groups(), rows.submit());
+            applied = new Applied(changeSet.groups(), queueWrite(changeSet));
             // Anti-entropy must not see the change without its effect on aliases.
             aliasUpdates = recordAliases();
         }
@@ -144,6 +139,15 @@ final class LocalChecks implements AutoCloseable {
         localTables.notifyWatchers();
         aliasUpdates.forEach(Runnable::run);
         return applied;
+    }
+
+    private CompletionStage<Long> queueWrite(ChangeSet changeSet) {
+        LocalStore.Changes rows = store.changes();
+        addRows(changeSet, rows);
+        if (changeSet.affectsFiles()) {
+            rows.putFileOutline(FileOutline.of(localTables));
+        }
+        return rows.submit();
     }
 
     private static String outputForLog(String output) {
@@ -226,6 +230,23 @@ final class LocalChecks implements AutoCloseable {
         } else if (job != null) {
             job.runNow();
         }
+    }
+
+    /** Implements {@link LocalState#runCheck}. */
+    boolean runNow(Authority authority, String checkId) {
+        CheckScheduler.Job job;
+        synchronized (localTables) {
+            List<LocalCheck> found = localTables.writableChecks(authority, checkId);
+            if (found.isEmpty()) {
+                return false;
+            }
+            job = found.getFirst().job;
+        }
+        if (job == null || !job.runNow()) {
+            throw ApiException.badRequest(
+                    "Check \"%s\" cannot be run on demand because it has no interval", checkId);
+        }
+        return true;
     }
 
     void stopAll() {

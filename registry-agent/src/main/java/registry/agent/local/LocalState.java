@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -36,9 +37,21 @@ import registry.rpc.ServerClient;
 /**
  * The services and checks of this node and their results, persisted in RocksDB.
  *
- * <p>{@link LocalTables} holds the state in memory, {@link LocalChecks} applies changes and runs
- * the checks, and {@link CatalogSync} syncs the state to the catalog. Methods that access services
- * or checks block until {@link #load} has completed. This class is thread-safe.
+ * <p>A registration, like every other change by a client, takes these steps in {@link #change}:
+ *
+ * <ol>
+ *   <li><b>Apply.</b> Under one lock, {@link LocalTables} checks the client's permissions, runs the
+ *       admission (such as {@link #admitService}), and changes its tables in memory. It describes
+ *       the result in a {@link ChangeSet}.
+ *   <li><b>Store and run.</b> {@link LocalChecks#change} queues the database write for that change
+ *       set, and then stops and starts its checks.
+ *   <li><b>Push.</b> {@link CatalogSync} sends the change to the servers. If that fails, it retries
+ *       in the background, and the client sees no error.
+ *   <li><b>Fsync.</b> The method returns when the database write is durable.
+ * </ol>
+ *
+ * <p>Methods that access services or checks block until {@link #load} has completed. This class is
+ * thread-safe.
  *
  * <p>A method that changes the state for a client takes the client's {@link Authorizer}. It throws
  * a FORBIDDEN {@link ApiException} unless the client may write every object that would be created,
@@ -253,25 +266,25 @@ public final class LocalState implements AutoCloseable {
      * Adds or replaces a service and its checks. Blocks until the change is durable and has been
      * pushed to the catalog. A failed push is not reported to the caller; anti-entropy retries it.
      *
-     * @param replaceExistingChecks whether to remove the service's checks that the definition does
-     *     not list
+     * @param replaceChecks whether to remove the service's checks that the definition does not list
      * @throws ApiException REFUSED if a tagged address is invalid, a script check is not allowed,
      *     or there is not enough memory; BAD_REQUEST if a limit is exceeded or a check ID is
      *     reserved
      */
-    public void addService(
-            Authorizer caller, ServiceDefinition definition, boolean replaceExistingChecks) {
+    public void addService(Authorizer caller, ServiceDefinition definition, boolean replaceChecks) {
         List<CheckDefinition> checks = CheckIds.ofService(definition);
-        Runnable admission =
-                () -> {
-                    loader.validate(definition, checks, Source.API);
-                    memory.admit(definition, checks);
-                    if (!replaceExistingChecks) {
-                        enforceCheckLimit(definition.id(), checks);
-                    }
-                };
-        var registrant = new Registrant(new Authority.Caller(caller), Source.API, admission);
-        change(() -> localTables.putService(registrant, definition, checks, replaceExistingChecks));
+        var client = Registrant.api(caller, () -> admitService(definition, checks, replaceChecks));
+        change(() -> localTables.putService(client, definition, checks, replaceChecks));
+    }
+
+    /** Rejects a service that is invalid or exceeds a limit. */
+    private void admitService(
+            ServiceDefinition service, List<CheckDefinition> checks, boolean replaceChecks) {
+        loader.validate(service, checks, Source.API);
+        memory.admit(service, checks);
+        if (!replaceChecks) {
+            enforceCheckLimit(service.id(), checks);
+        }
     }
 
     /** Removes a service and its checks. Returns false if the service does not exist. */
@@ -292,16 +305,17 @@ public final class LocalState implements AutoCloseable {
      */
     public void addCheck(Authorizer caller, CheckDefinition definition) {
         CheckDefinition check = CheckIds.withDefaults(definition);
-        Runnable admission =
-                () -> {
-                    loader.validate(check, Source.API);
-                    memory.admit(null, List.of(check));
-                    enforceCheckLimit(check.serviceId(), List.of(check));
-                };
-        var registrant = new Registrant(new Authority.Caller(caller), Source.API, admission);
-        if (!change(() -> localTables.putCheck(registrant, check))) {
+        var client = Registrant.api(caller, () -> admitCheck(check));
+        if (!change(() -> localTables.putCheck(client, check))) {
             throw ApiException.notFound("ServiceID \"" + check.serviceId() + "\" does not exist");
         }
+    }
+
+    /** Rejects a standalone check that is invalid or exceeds a limit. */
+    private void admitCheck(CheckDefinition check) {
+        loader.validate(check, Source.API);
+        memory.admit(null, List.of(check));
+        enforceCheckLimit(check.serviceId(), List.of(check));
     }
 
     /**
@@ -342,20 +356,7 @@ public final class LocalState implements AutoCloseable {
      */
     public boolean runCheck(Authorizer caller, String checkId) {
         awaitLoaded();
-        CheckScheduler.Job job;
-        synchronized (localTables) {
-            List<LocalCheck> found =
-                    localTables.writableChecks(new Authority.Caller(caller), checkId);
-            if (found.isEmpty()) {
-                return false;
-            }
-            job = found.getFirst().job;
-        }
-        if (job == null || !job.runNow()) {
-            throw ApiException.badRequest(
-                    "Check \"%s\" cannot be run on demand because it has no interval", checkId);
-        }
-        return true;
+        return localChecks.runNow(new Authority.Caller(caller), checkId);
     }
 
     /**
@@ -368,29 +369,31 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Applies a change with {@link LocalChecks#change}. Blocks until the change is durable and a
-     * push to the catalog has been attempted.
+     * Takes the steps in the class comment.
      *
+     * @param edit changes the {@link LocalTables}, or returns null if there is nothing to change
      * @return false if there was nothing to change
      */
-    private boolean change(Supplier<@Nullable ChangeSet> change) {
+    private boolean change(Supplier<@Nullable ChangeSet> edit) {
         awaitLoaded();
-        LocalChecks.Applied applied = localChecks.change(change);
+        LocalChecks.Applied applied = localChecks.change(edit);
         if (applied == null) {
             return false;
         }
+        // On a server, the push causes an fsync of the Raft log, which also covers this write.
         if (!config.node().server()) {
-            // On a client agent, start the fsync now, so that it runs in parallel with the push to
-            // the catalog. A server does not need this, because the push causes an fsync of the
-            // Raft log, which also covers this write.
-            var _ =
-                    CompletableFuture.runAsync(
-                            () -> store.sync(applied.write()),
-                            task -> syncClock.start("local-fsync", task));
+            startFsync(applied.write());
         }
         push(applied.groups());
         store.sync(applied.write());
         return true;
+    }
+
+    /** Lets the fsync run in parallel with the push. The caller's own fsync reports any failure. */
+    private void startFsync(CompletionStage<Long> write) {
+        var _ =
+                CompletableFuture.runAsync(
+                        () -> store.sync(write), task -> syncClock.start("local-fsync", task));
     }
 
     /** Pushes groups to the catalog, and blocks until each push has succeeded or failed. */

@@ -329,8 +329,6 @@ final class LocalTables {
      * @param replace whether to remove the service's existing checks that are not in {@code
      *     definitions}. The maintenance check is always kept.
      */
-    // The lambdas run inside this synchronized method, so they hold the lock.
-    @SuppressWarnings("GuardedBy")
     synchronized ChangeSet putService(
             Registrant registrant,
             ServiceDefinition definition,
@@ -340,36 +338,45 @@ final class LocalTables {
         authorize(registrant.authority(), definition, embedded);
         registrant.admission().run();
 
-        LocalState.Source source = registrant.source();
+        var service = new LocalService(definition, registrant.source(), node.datacenter());
         LocalService old = services.remove(definition.id());
-        var entry = new LocalService(definition, source, node.datacenter());
-        services.put(definition.id(), entry);
-
-        var changeSet = new ChangeSet(entry);
-        Set<String> embeddedIds = new HashSet<>();
-        embedded.forEach(check -> embeddedIds.add(group(check.id())));
+        services.put(definition.id(), service);
+        var changeSet = new ChangeSet(service);
         if (old != null) {
-            boolean isTakeover = LocalService.isTakeover(old.definition, definition);
-            if (old.keepsOverriddenTags(entry)) {
-                entry.view = entry.view.withTags(old.view.tags());
-            }
-            for (String checkId : List.copyOf(old.checkIds)) {
-                LocalCheck check = entry(checkId);
-                if (isTakeover
-                        || (replace
-                                && !embeddedIds.contains(group(checkId))
-                                && check.source != LocalState.Source.MAINTENANCE)) {
-                    changeSet.removed().add(remove(check));
-                } else {
-                    entry.checkIds.add(checkId);
-                    check.view = ServiceMapper.withService(check.view, entry.view);
-                }
-            }
+            inherit(old, service, embedded, replace, changeSet);
         }
         for (CheckDefinition check : embedded) {
-            putCheck(registrant, entry, check, changeSet);
+            storeCheck(registrant.source(), service, check, changeSet);
         }
         return changeSet;
+    }
+
+    /** Passes tags and checks on to a service's replacement, and removes the other checks. */
+    @GuardedBy("this")
+    private void inherit(
+            LocalService old,
+            LocalService service,
+            List<CheckDefinition> embedded,
+            boolean replace,
+            ChangeSet changeSet) {
+        if (old.keepsOverriddenTags(service)) {
+            service.view = service.view.withTags(old.view.tags());
+        }
+        boolean isTakeover = LocalService.isTakeover(old.definition, service.definition);
+        Set<String> embeddedIds = new HashSet<>();
+        embedded.forEach(check -> embeddedIds.add(group(check.id())));
+        for (String checkId : List.copyOf(old.checkIds)) {
+            LocalCheck check = entry(checkId);
+            boolean isOmitted =
+                    !embeddedIds.contains(group(checkId))
+                            && check.source != LocalState.Source.MAINTENANCE;
+            if (isTakeover || (replace && isOmitted)) {
+                changeSet.removed().add(remove(check));
+            } else {
+                service.checkIds.add(checkId);
+                check.view = ServiceMapper.withService(check.view, service.view);
+            }
+        }
     }
 
     /**
@@ -397,22 +404,20 @@ final class LocalTables {
         registrant.admission().run();
 
         var changeSet = new ChangeSet();
-        putCheck(registrant, service, definition, changeSet);
+        storeCheck(registrant.source(), service, definition, changeSet);
         return changeSet;
     }
 
+    /** Adds or replaces a check that has been authorized and admitted. */
     @GuardedBy("this")
-    private void putCheck(
-            Registrant registrant,
+    private void storeCheck(
+            LocalState.Source source,
             @Nullable LocalService service,
             CheckDefinition definition,
             ChangeSet changeSet) {
-        LocalState.Source source = registrant.source();
         LocalCheck old = checks.get(definition.id());
-        if (old != null
-                && old.definition.equals(definition)
-                && old.source == source
-                && !old.isPlaceholder) {
+        if (old != null && old.isDefinedBy(definition, source)) {
+            // A registration restarts the check's TTL and deregistration period. A reload does not.
             if (source != LocalState.Source.FILE) {
                 old.isFailing = false;
                 changeSet.again().add(old);
@@ -428,16 +433,22 @@ final class LocalTables {
             }
             changeSet.removed().add(remove(old));
         }
-        checks.put(definition.id(), entry);
+        add(entry, service);
+        changeSet.created().add(entry);
+    }
+
+    /** Adds a check to all tables. */
+    @GuardedBy("this")
+    private void add(LocalCheck entry, @Nullable LocalService service) {
+        checks.put(entry.id(), entry);
         if (service == null) {
-            nodeChecks.add(definition.id());
+            nodeChecks.add(entry.id());
         } else {
-            service.checkIds.add(definition.id());
+            service.checkIds.add(entry.id());
         }
         if (entry.isLocalAlias(node.node())) {
             aliases.add(entry);
         }
-        changeSet.created().add(entry);
     }
 
     synchronized @Nullable ChangeSet removeService(Authority authority, String id) {

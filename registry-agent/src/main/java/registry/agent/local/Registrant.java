@@ -1,6 +1,7 @@
 package registry.agent.local;
 
 import registry.agent.local.LocalState.Source;
+import registry.common.acl.Authorizer;
 
 /**
  * The party that registers a service or check, and the terms on which it does so.
@@ -10,6 +11,11 @@ import registry.agent.local.LocalState.Source;
  */
 record Registrant(Authority authority, Source source, Runnable admission) {
     static final Registrant FILE = startup(Source.FILE);
+
+    /** Returns a client of the HTTP API. */
+    static Registrant api(Authorizer caller, Runnable admission) {
+        return new Registrant(new Authority.Caller(caller), Source.API, admission);
+    }
 
     /** Returns the agent as it loads definitions at startup. */
     static Registrant startup(Source source) {
