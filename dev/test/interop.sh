@@ -3,7 +3,8 @@
 #   dev/test/interop.sh [client...]   tests the given clients, or all; prints one line per client and fails if any fails
 #   INTEROP_OVER=https           connects through HAProxy to an agent that requires TLS and client certificates
 #   INTEROP_OVER=unix            connects through HAProxy to an agent that listens only on a Unix socket
-#   INTEROP_OVER=acl             uses default-deny ACLs and the permissions listed in docs/reference/acl.md
+#   INTEROP_OVER=acl             uses default-deny ACLs and the permissions listed in docs/reference/acl.md, and counts
+#                                the requests and reactions of watching clients while a neighbor writes other data
 # Downloads the clients into it-tests/interop/target with apt-get, npm, Maven and micromamba.
 # Installs nothing on the host.
 set -u
@@ -18,6 +19,8 @@ SECONDS_EACH=240
 FAILED=0
 AGENT=
 RELAY=
+NEIGHBOR=
+export QUIET_PERIOD=$CLIENTS/quiet-period.sh
 
 # Few clients support client certificates or Unix sockets, so HAProxy proxies their connections.
 relay() {
@@ -36,7 +39,7 @@ C
 }
 
 start_agent() {
-    read -r HTTP DNS SERVER LAN WAN HTTPS <<<"$(free_ports 6)"
+    read -r HTTP DNS SERVER LAN WAN HTTPS DIRECT_HTTP <<<"$(free_ports 7)"
     local registry=$HERE/target/registry/bin/registry http="ports { http = $HTTP }"
     export REGISTRY_HOST=127.0.0.1 REGISTRY_PORT=$HTTP REGISTRY_DNS_PORT=$DNS
     export CONSUL_HTTP_ADDR=127.0.0.1:$HTTP
@@ -62,7 +65,11 @@ cert_file = \"$RUN/dc1-server-consul-0.pem\" key_file = \"$RUN/dc1-server-consul
             OPERATOR_TOKEN=$(cat /proc/sys/kernel/random/uuid)
             # With gossip encryption, agents need no token for their own nodes.
             REGISTRY_ACL="encrypt = \"$(head -c 32 /dev/urandom | base64)\"
-acl { enabled = true default_policy = \"deny\" tokens { initial_management = \"$OPERATOR_TOKEN\" } }" ;;
+acl { enabled = true default_policy = \"deny\" tokens { initial_management = \"$OPERATOR_TOKEN\" } }"
+            http="ports { http = $DIRECT_HTTP }"
+            export REQUEST_LOG=$RUN/requests.log
+            RELAY_PORT=$HTTP AGENT_PORT=$DIRECT_HTTP haproxy -f "$CLIENTS/request-log.cfg" >"$REQUEST_LOG" 2>"$RUN/relay.log" &
+            RELAY=$! ;;
     esac
     echo "$http $REGISTRY_ACL" >"$RUN/http.hcl"
     "$registry" agent -config-file "$RUN/http.hcl" -config-file "$RUN/agent.hcl" >"$RUN/agent.log" 2>&1 &
@@ -76,9 +83,15 @@ acl { enabled = true default_policy = \"deny\" tokens { initial_management = \"$
     exit 1
 }
 
+start_neighbor() {
+    export NEIGHBOR_LOG=$RUN/neighbor.log
+    /usr/bin/python3 "$CLIENTS/neighbor.py" "$DIRECT_HTTP" >"$NEIGHBOR_LOG" 2>&1 &
+    NEIGHBOR=$!
+}
+
 # shellcheck disable=SC2329 # The trap calls this function.
 finish() {
-    for process in $AGENT $RELAY; do
+    for process in $NEIGHBOR $AGENT $RELAY; do
         kill "$process" 2>/dev/null
         wait "$process" 2>/dev/null
     done
@@ -251,16 +264,18 @@ grant() {
 report() {
     local name=$1
     shift
-    timeout "$SECONDS_EACH" "$@" >"$RUN/$name.log" 2>&1
+    export CLIENT_LOG=$RUN/$name.log
+    timeout "$SECONDS_EACH" "$@" >"$CLIENT_LOG" 2>&1
     local code=$?
     case $code in
-        0) printf '%-24s passed   %s\n' "$name" "$(tail -1 "$RUN/$name.log")" ;;
-        77) printf '%-24s skipped  %s\n' "$name" "$(tail -1 "$RUN/$name.log")" ;;
+        0) printf '%-24s passed   %s\n' "$name" "$(tail -1 "$CLIENT_LOG")" ;;
+        77) printf '%-24s skipped  %s\n' "$name" "$(tail -1 "$CLIENT_LOG")" ;;
         *)
             FAILED=1
-            printf '%-24s FAILED   exit %s: %s\n' "$name" "$code" "$(tail -1 "$RUN/$name.log")"
+            printf '%-24s FAILED   exit %s: %s\n' "$name" "$code" "$(tail -1 "$CLIENT_LOG")"
             ;;
     esac
+    sed '$d' "$CLIENT_LOG" | awk '/^quiet period:/ { printf "%34s%s\n", "", $0 }'
 }
 
 missing() {
@@ -361,9 +376,14 @@ ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ec
 CONDA="prometheus datacenters consul traefik vault nomad nomad-identity terraform go testutil"
 REQUESTS=(python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna)
 start_agent
+[ -n "$REGISTRY_ACL" ] && start_neighbor
 # shellcheck disable=SC2048 # Client names contain no spaces.
 for name in ${*:-$ALL}; do
     [ -n "$REGISTRY_ACL" ] && grant "$name"
     client "$name"
 done
+if [ -n "$NEIGHBOR" ] && ! kill -0 "$NEIGHBOR" 2>/dev/null; then
+    printf '%-24s FAILED   %s\n' neighbor "$(tail -1 "$NEIGHBOR_LOG")"
+    FAILED=1
+fi
 exit "$FAILED"

@@ -17,12 +17,13 @@ expect_output() {
 CONSUL=$1
 expect_output alive members
 expect_output serfHealth watch -type checks -state passing
-echo '{"service": {"name": "cli-web", "port": 80, "tags": ["blue"], "check": {"ttl": "1m", "status": "passing"}}}' >"$DIR/web.json"
+echo '{"service": {"name": "cli-web", "port": 80, "tags": ["blue"], "check": {"ttl": "10m", "status": "passing"}}}' >"$DIR/web.json"
 expect_output "Registered service: cli-web" services register "$DIR/web.json"
 wait_for_output blue "$CONSUL" catalog services -tags
 expect_output interop catalog nodes -service cli-web
 start "$DIR/watch" "$CONSUL" watch -type service -service cli-web -passingonly=true cat
 wait_for_output '"Port":80' cat "$DIR/watch"
+"$QUIET_PERIOD" 5 "handler runs" 0 "grep -c cli-web '$DIR/watch'" || exit 1
 expect_output "Deregistered service" services deregister "$DIR/web.json"
 wait_for_output '[]' cat "$DIR/watch"
 

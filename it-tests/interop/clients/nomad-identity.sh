@@ -73,6 +73,7 @@ register_as_greeter() {
 
 start "$DIR/registry.log" "$REGISTRY" agent -config-file "$DIR/registry.hcl"
 wait_for_output serfHealth get health/node/identity
+[ -n "$REGISTRY_ACL" ] && start "$DIR/neighbor.log" /usr/bin/python3 "$(dirname "$0")/neighbor.py" "$API"
 put kv/greeting hello
 # Nomad's own token cannot read keys, so the template renders only with the token of its task.
 as_operator "$REGISTRY" acl policy create -name nomad-agent -rules 'agent_prefix "" { policy = "read" }

@@ -29,6 +29,8 @@ client {
   enabled           = true
   network_interface = "lo"
   options           = { "fingerprint.denylist" = "env_aws,env_azure,env_digitalocean,env_gce" }
+  # The templates repeat their queries several times during the quiet period.
+  template { block_query_wait = "2s" }
 }
 plugin "raw_exec" {
   config { enabled = true }
@@ -100,14 +102,20 @@ put agent/service/register '{"Name": "web", "Address": "10.0.0.1", "Port": 80}'
 wait_for_output $'upstream web {\n  server 10.0.0.1:80 max_conns=100;\n}' page greeter instances.txt
 put kv/web/max_conns 50
 wait_for_output "server 10.0.0.1:80 max_conns=50;" page greeter instances.txt
-put "agent/service/maintenance/web?enable=true"
-wait_for_output $'upstream web {\n  server 127.0.0.1:65535 down;\n}' page greeter instances.txt
-put agent/service/deregister/web
 PORT=$(get "health/service/nomad-greeter?passing" | sed 's/.*"Port":\([0-9]*\),.*/\1/')
 put kv/traefik/http/routers/keys/rule 'Host(`keys.test`)'
 put kv/traefik/http/routers/keys/service keys
 put kv/traefik/http/services/keys/loadbalancer/servers/0/url "http://127.0.0.1:$PORT"
 wait_for_output goodbye page keys
+# The first limit includes Traefik's requests.
+"$QUIET_PERIOD" 300 \
+    renderings 0 "grep -c '(runner) rendered' '$DIR/nomad.log'" \
+    registrations 0 'grep -cE "/agent/(service|check)/register" "$REQUEST_LOG"' \
+    "template queries" 60 'grep -cE "/kv/(nomad|web)/|/health/service/web.*index=" "$REQUEST_LOG"' \
+    "Traefik KV queries" 5 'grep -c /kv/traefik "$REQUEST_LOG"' || exit 1
+put "agent/service/maintenance/web?enable=true"
+wait_for_output $'upstream web {\n  server 127.0.0.1:65535 down;\n}' page greeter instances.txt
+put agent/service/deregister/web
 "$NOMAD" job stop -purge greeter || exit 1
 wait_for_output "404 page not found" page greeter
 wait_for_output "[]" get catalog/service/nomad-greeter

@@ -1,8 +1,9 @@
 """Tests Patroni with two PostgreSQL servers on a registry cluster of three servers.
 
-1. The primary and its Patroni are killed with SIGKILL, and the replica is promoted.
-2. The old primary restarts and rejoins as a replica.
-3. The registry leader is killed, which must not cause a PostgreSQL failover.
+1. With ACLs, a neighbor starts to write other data, which must not disturb the primary or the replica.
+2. The primary and its Patroni are killed with SIGKILL, and the replica is promoted.
+3. The old primary restarts and rejoins as a replica.
+4. The registry leader is killed, which must not cause a PostgreSQL failover.
 
     patroni.py REGISTRY PATRONI POSTGRES_BIN CLIENT_BIN SCRATCH
 """
@@ -19,6 +20,7 @@ import psycopg2
 
 REGISTRY, PATRONI, POSTGRES_BIN, CLIENT_BIN, SCRATCH = sys.argv[1:]
 DIR = os.path.join(SCRATCH, "patroni")
+CLIENTS = os.path.dirname(os.path.abspath(__file__))
 SCOPE = "rows"
 TTL = 20
 # PostgreSQL does not run as root, and another user may be unable to read this checkout.
@@ -38,6 +40,14 @@ def free_ports(count):
     for s in sockets:
         s.close()
     return ports
+
+
+def start(name, command, **environment):
+    """Starts a process that appends its output to NAME.log and is stopped when the test ends."""
+    with open("%s/%s.log" % (DIR, name), "a") as log:
+        process = subprocess.Popen(command, stdout=log, stderr=log, env=os.environ | environment, start_new_session=True)
+    started.append(process)
+    return process
 
 
 def call(method, port, path, body=None):
@@ -82,10 +92,13 @@ node_name = "%s" server = true bootstrap_expect = 3 data_dir = "%s/%s" bind_addr
 retry_join = [%s] ports { http = %d dns = -1 server = %d serf_lan = %d serf_wan = %d }
 %s
 """ % (self.name, DIR, self.name, ", ".join('"127.0.0.1:%d"' % o.lan for o in others), self.http, self.server, self.lan, self.wan, ACL))
-        log = open("%s/%s.log" % (DIR, self.name), "a")
-        command = [REGISTRY, "agent", "-config-file", "%s/%s.hcl" % (DIR, self.name)]
-        self.process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
-        started.append(self.process)
+        self.process = start(self.name, [REGISTRY, "agent", "-config-file", "%s/%s.hcl" % (DIR, self.name)])
+
+    def start_relay(self, name):
+        """Starts a relay to this server that logs each request to NAME.log, and returns its port."""
+        [port] = free_ports(1)
+        start(name, ["haproxy", "-f", CLIENTS + "/request-log.cfg"], RELAY_PORT=str(port), AGENT_PORT=str(self.http))
+        return port
 
     def is_leader(self):
         status, body = get(self.http, "/v1/agent/self")
@@ -101,13 +114,14 @@ class Member:
     def __init__(self, name, agent):
         self.name = name
         self.data = "%s/data-%s" % (DIR, name)
+        agent_port = agent.start_relay(name + "-requests") if ACL else agent.http
         self.rest, self.sql = free_ports(2)
         with open("%s/%s.json" % (DIR, name), "w") as f:
             json.dump({
                 "scope": SCOPE,
                 "name": name,
                 "restapi": {"listen": "127.0.0.1:%d" % self.rest, "connect_address": "127.0.0.1:%d" % self.rest},
-                "consul": {"host": "127.0.0.1:%d" % agent.http, "register_service": True, "service_check_interval": "1s",
+                "consul": {"host": "127.0.0.1:%d" % agent_port, "register_service": True, "service_check_interval": "1s",
                            **({"token": CLIENT_TOKEN} if CLIENT_TOKEN else {})},
                 "bootstrap": {
                     "dcs": {
@@ -132,10 +146,7 @@ class Member:
             }, f)
 
     def start(self):
-        log = open("%s/%s.log" % (DIR, self.name), "a")
-        command = AS_NOBODY + [sys.executable, PATRONI, "%s/%s.json" % (DIR, self.name)]
-        self.process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
-        started.append(self.process)
+        self.process = start(self.name, AS_NOBODY + [sys.executable, PATRONI, "%s/%s.json" % (DIR, self.name)])
 
     def postmaster(self):
         try:
@@ -187,6 +198,18 @@ def tagged(agent, tag):
     return [row["Service"]["Port"] for row in json.loads(body)] if status == 200 else None
 
 
+def quiet_period():
+    command = [
+        os.environ["QUIET_PERIOD"], "60",
+        "primary requests", "60", "wc -l <one-requests.log",
+        "replica rounds", "20", "grep -c 'no action' two.log",
+        "elections", "0", "cat one.log two.log | grep -cE 'initialized a new cluster|promoted self|acquired session lock'",
+    ]
+    logs = {"REQUEST_LOG": DIR + "/two-requests.log", "NEIGHBOR_LOG": DIR + "/neighbor.log"}
+    if subprocess.call(command, cwd=DIR, env=os.environ | logs) != 0:
+        sys.exit("the quiet period failed")
+
+
 def run():
     # The PostgreSQL binaries are split across two packages.
     os.makedirs(DIR + "/bin")
@@ -204,6 +227,7 @@ def run():
         token = json.dumps({"SecretID": CLIENT_TOKEN, "Policies": [{"Name": "patroni"}]})
         assert call("PUT", servers[0].http, "/v1/acl/policy", policy)[0] == 200
         assert call("PUT", servers[0].http, "/v1/acl/token", token)[0] == 200
+        neighbor = start("neighbor", [sys.executable, CLIENTS + "/neighbor.py", str(servers[2].http)])
 
     one, two = Member("one", servers[0]), Member("two", servers[1])
     one.start()
@@ -215,6 +239,8 @@ def run():
     wait_until("the row is replicated", lambda: two.has_rows(1))
     for server in servers:
         wait_until("the catalog lists the primary and the replica", lambda: tagged(server, "primary") == [one.sql] and tagged(server, "replica") == [two.sql])
+    if ACL:
+        quiet_period()
 
     killed = time.monotonic()
     one.kill()
@@ -229,6 +255,10 @@ def run():
     wait_until("the old primary has caught up", lambda: one.has_rows(1, 2))
     wait_until("the catalog lists the new replica", lambda: tagged(servers[2], "replica") == [one.sql])
 
+    if ACL:
+        # The neighbor does not retry, so it could not outlast the election.
+        assert neighbor.poll() is None, "the neighbor failed"
+        neighbor.terminate()
     timeline = two.timeline()
     leader = next(server for server in servers if server.is_leader())
     leader.process.kill()

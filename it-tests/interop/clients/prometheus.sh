@@ -16,6 +16,8 @@ start "$DIR/log" env CONSUL_HTTP_TOKEN="$CLIENT_TOKEN" "$1" --config.file="$DIR/
 api() { curl -s "http://127.0.0.1:$WEB/api/v1/$1"; }
 
 wait_for_output '"node":"interop","service":"orders"' api "query?query=orders_total==42"
+"$QUIET_PERIOD" 5 "target updates" 0 \
+    "curl -s 127.0.0.1:$WEB/metrics | sed -n 's/^prometheus_sd_received_updates_total{name=\"scrape\"} //p'" || exit 1
 put "agent/service/maintenance/orders?enable=true"
 wait_for_output '"__meta_consul_health":"maintenance"' api "targets?state=active"
 put agent/service/deregister/orders

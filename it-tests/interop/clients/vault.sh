@@ -34,6 +34,9 @@ server "$TWO" "$CLUSTER2"
 wait_for_output '"initialized": true' vault_at "$TWO" status -format=json
 vault_at "$TWO" operator unseal "$KEY" >/dev/null || exit 1
 wait_for_output "\"Port\":$TWO," get "health/service/vault?passing&tag=standby"
+"$QUIET_PERIOD" 60 \
+    elections 0 "cat '$DIR'/*.log | grep -c 'acquired lock'" \
+    registrations 0 'grep -c /agent/service/register "$REQUEST_LOG"' || exit 1
 vault_at "$ONE" operator seal || exit 1
 wait_for_output "\"Port\":$TWO," active
 wait_for_output hello vault_at "$TWO" kv get kept/a

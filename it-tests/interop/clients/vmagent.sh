@@ -29,6 +29,7 @@ targets() { curl -s "http://127.0.0.1:$WEB/api/v1/targets"; }
 wait_for_output "127.0.0.1:$TARGET" targets
 wait_for_output '"tags":",x,"' targets
 wait_for_output '"kind":"web"' targets
+"$QUIET_PERIOD" 40 "target updates" 0 "grep -c 'added targets' '$DIR/log'" || exit 1
 put agent/service/deregister/scraped
 wait_for_output '"activeTargets":[]' targets
 echo "target discovery with labels, removal after deregistration"

@@ -22,8 +22,9 @@ final class Kiwiproject {
         var agent = consul.agentClient();
         agent.ping();
         String id = Work.NAME + "-1";
-        agent.register(8080, 30L, Work.NAME, id, List.of("a"), Map.of("k", "v"));
+        agent.register(8080, 600L, Work.NAME, id, List.of("a"), Map.of("k", "v"));
         try (var cache = ServiceHealthCache.newCache(consul.healthClient(), Work.NAME)) {
+            cache.addListener(instances -> Work.notified());
             cache.start();
             Work.check(cache.awaitInitialized(5, java.util.concurrent.TimeUnit.SECONDS), "cache");
             Work.check(cache.getMap().isEmpty(), "no instance is passing yet");
@@ -32,6 +33,7 @@ final class Kiwiproject {
                     5000,
                     () -> cache.getMap().size() == 1,
                     "the cache contains the passing instance");
+            Work.quietPeriod();
         }
         var healthy = consul.healthClient().getHealthyServiceInstances(Work.NAME).getResponse();
         Work.check(healthy.get(0).getService().getMeta().get("k").equals("v"), "metadata");

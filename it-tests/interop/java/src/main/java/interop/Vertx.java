@@ -40,10 +40,11 @@ final class Vertx {
                                 .setName(Work.NAME)
                                 .setPort(8080)
                                 .setTags(List.of("a"))
-                                .setCheckOptions(new CheckOptions().setTtl("30s"))));
+                                .setCheckOptions(new CheckOptions().setTtl("10m"))));
         var passing = new AtomicInteger();
         Watch.service(Work.NAME, vertx, options)
                 .setHandler(result -> {
+                    Work.notified();
                     if (result.succeeded()) {
                         passing.set(
                                 (int)
@@ -58,6 +59,7 @@ final class Vertx {
                 .start();
         get(client.passCheck("service:" + id));
         Work.within(5000, () -> passing.get() == 1, "the watch reports the passing instance");
+        Work.quietPeriod();
 
         String key = Work.NAME + "/key";
         Work.check(get(client.putValue(key, "value")), "put");

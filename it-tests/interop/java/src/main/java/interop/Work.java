@@ -1,5 +1,6 @@
 package interop;
 
+import java.io.IOException;
 import java.util.function.BooleanSupplier;
 
 /** Settings and assertions that the client tests share. */
@@ -27,6 +28,23 @@ final class Work {
             check(System.nanoTime() < deadline, description);
             Thread.sleep(20);
         }
+    }
+
+    /** Records a call of a watch's listener, for {@link #quietPeriod} to count. */
+    static void notified() {
+        System.out.println("watch notified");
+    }
+
+    /** Runs {@code quiet-period.sh}, allowing five requests and no call of {@link #notified}. */
+    static void quietPeriod() throws IOException, InterruptedException {
+        var script =
+                new ProcessBuilder(
+                        System.getenv("QUIET_PERIOD"),
+                        "5",
+                        "notifications",
+                        "0",
+                        "grep -c '^watch notified' \"$CLIENT_LOG\"");
+        check(script.inheritIO().start().waitFor() == 0, "the quiet period");
     }
 
     /**

@@ -96,6 +96,7 @@ public class Spring {
                     () -> app.getEnvironment().getProperty("greeting", "").equals("changed"),
                     "the configuration change is applied");
         }
+        quietPeriod();
 
         httpChecked.close();
         check(
@@ -107,6 +108,17 @@ public class Spring {
                 "a stopped instance is deregistered");
         System.out.println(
                 "registration, HTTP check, heartbeat, discovery, load balancer, configuration and its changes");
+    }
+
+    private static void quietPeriod() throws Exception {
+        var script =
+                new ProcessBuilder(
+                        System.getenv("QUIET_PERIOD"),
+                        "500",
+                        "refreshes",
+                        "0",
+                        "grep -c 'Refresh keys changed' \"$CLIENT_LOG\"");
+        check(script.inheritIO().start().waitFor() == 0, "the quiet period");
     }
 
     private static ConfigurableApplicationContext start(String id, String... more) {
