@@ -17,12 +17,25 @@ spec:
     - {name: gossip-tcp, port: 8301, targetPort: gossip-tcp}
     - {name: gossip-udp, port: 8301, targetPort: gossip-udp, protocol: UDP}
 ---
-# The HTTP API, the web UI and DNS. Without a quorum no pod is ready, but DNS, stale reads and the web UI still work,
-# so this service also includes pods that are not ready.
+# The HTTP API of the servers that are ready. Without a quorum, this Service has no endpoints.
 apiVersion: v1
 kind: Service
 metadata:
   name: registry
+  labels:
+    app.kubernetes.io/name: registry
+spec:
+  selector:
+    app.kubernetes.io/name: registry
+    app.kubernetes.io/component: server
+  ports:
+    - {name: http, port: 8500, targetPort: http}
+---
+# DNS, stale reads and the web UI. They work without a quorum, so this Service includes the servers that are not ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: registry-any
   labels:
     app.kubernetes.io/name: registry
 spec:
