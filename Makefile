@@ -1,14 +1,16 @@
 # Run `make help` for a list of targets. Requires JDK 25 or later and Maven 3.8 or later.
 #   M=registry-server   build only this module and its dependencies (lint, fmt)
-#   T=KvEndpointTest    run only this test class or pattern (unit, it, soak, fuzz, mutation)
+#   T=KvEndpointTest    run only this test class or pattern (unit, it, soak, fuzz, mutation, kubernetes-test)
 #   P=registry.server.kv  the package or class to mutate (mutation)
 #   SEED=N              repeat the random choices of an earlier run (soak, fuzz)
 #   MINUTES=20          run each soak test for this long instead of one minute, and each fuzz target for a quarter of it
 #   SITES=2             start two datacenters (run)
 #   AOT=no              skip the AOT caches, which saves up to a minute (build, it)
 #   DOCKER=podman       the container engine (images, images-test)
+#   TEST_CONTEXT=NAME   the kubectl context of a disposable cluster (kubernetes-test)
+#   TEST_IMAGE=NAME:TAG an agent image that this cluster can run (kubernetes-test)
 
-ifneq ($(filter-out help clean docs docs-serve,$(or $(MAKECMDGOALS),help)),)
+ifneq ($(filter-out help clean docs docs-serve kubernetes-test,$(or $(MAKECMDGOALS),help)),)
 export JAVA_HOME := $(shell sh dev/build/find-jdk.sh)
 ifeq ($(JAVA_HOME),)
 $(error no usable JDK was found; see the message above)
@@ -52,7 +54,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz mutation dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz mutation dist install-test-kit packages packages-test images images-test kubernetes-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -214,6 +216,9 @@ images: $(RUNTIME_STAMP) ## build the container images registry-agent and regist
 
 images-test: images ## run the container images and the Compose example
 	@DOCKER='$(DOCKER)' dev/test/images-test.sh
+
+kubernetes-test: ## test the Kubernetes manifests on a disposable cluster: TEST_CONTEXT=NAME TEST_IMAGE=NAME:TAG
+	@dev/test/kubernetes-test.py '$(TEST_CONTEXT)' '$(TEST_IMAGE)' $(subst $(comma), ,$(T))
 
 clean: ## remove all build output
 	@rm -rf target $(addsuffix /target,$(MODULES) it-tests test-kit it-tests/interop it-tests/interop/java)

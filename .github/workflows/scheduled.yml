@@ -81,6 +81,26 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y jq maven
       - run: make images-test
 
+  kubernetes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@b6effb05e454b25005698d916606bdc6ffcbf961 # v5.7.0
+        with:
+          distribution: temurin
+          java-version: 25
+          check-latest: true
+      - run: sudo apt-get update && sudo apt-get install -y maven
+      # Kubernetes would try to pull an image with the tag "latest".
+      - run: make images && docker tag registry-agent registry-agent:test
+      # The runner's image includes kind and kubectl.
+      - run: kind create cluster --name registry --wait 5m
+      - run: kind load docker-image --name registry registry-agent:test
+      - run: make kubernetes-test TEST_CONTEXT=kind-registry TEST_IMAGE=registry-agent:test
+
   scan:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
