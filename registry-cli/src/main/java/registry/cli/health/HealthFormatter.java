@@ -186,11 +186,13 @@ record HealthFormatter(ZonedDateTime now) {
      */
     static String haproxy(HaproxyReport report, Backend backend, boolean omitsDownServers) {
         var parts = new ArrayList<String>();
+        String key = backend.key().equalsIgnoreCase(backend.service()) ? "" : backend.key();
         parts.add(
-                "HAProxy on %s%s: %d up, %d down, %d drained"
+                "HAProxy on %s%s%s: %d up, %d down, %d drained"
                         .formatted(
                                 report.node(),
                                 report.inSync() ? "" : " is not in sync",
+                                withPrefix(", backend ", key),
                                 backend.up(),
                                 backend.down(),
                                 backend.drained()));

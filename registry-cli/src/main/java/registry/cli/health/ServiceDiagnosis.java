@@ -6,7 +6,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReport.Backend;
@@ -71,11 +70,10 @@ record ServiceDiagnosis(
         changes(entry == null ? List.of() : entry.causes())
                 .forEach(text -> lines.add(Line.indented(text)));
         for (HaproxyReport report : reports) {
-            backend(report)
-                    .map(backend ->
-                            HealthFormatter.haproxy(
-                                    report, backend, explainsDownServers(report, backend)))
-                    .ifPresent(text -> lines.add(Line.indented(text)));
+            for (Backend backend : backends(report)) {
+                boolean isExplained = explainsDownServers(report, backend);
+                lines.add(Line.indented(HealthFormatter.haproxy(report, backend, isExplained)));
+            }
         }
         lines.addAll(otherProblems);
         return lines;
@@ -129,13 +127,13 @@ record ServiceDiagnosis(
         json.putPOJO("Changes", serviceChanges);
         ArrayNode haproxies = json.putArray("HAProxy");
         for (HaproxyReport report : reports) {
-            backend(report)
-                    .ifPresent(backend ->
-                            haproxies
-                                    .addObject()
-                                    .put("Node", report.node())
-                                    .put("InSync", report.inSync())
-                                    .putPOJO("Backend", backend));
+            for (Backend backend : backends(report)) {
+                haproxies
+                        .addObject()
+                        .put("Node", report.node())
+                        .put("InSync", report.inSync())
+                        .putPOJO("Backend", backend);
+            }
         }
         return json;
     }
@@ -151,14 +149,10 @@ record ServiceDiagnosis(
                 : problem.services().stream().anyMatch(service::equalsIgnoreCase);
     }
 
-    /**
-     * Returns the first backend in an HAProxy status report that belongs to this service, if there
-     * is one.
-     */
-    private Optional<Backend> backend(HaproxyReport report) {
+    private List<Backend> backends(HaproxyReport report) {
         return report.services().stream()
                 .filter(backend -> backend.service().equalsIgnoreCase(service))
-                .findFirst();
+                .toList();
     }
 
     private String noInstancesMessage() {

@@ -221,6 +221,19 @@ class ServiceDiagnosisTest {
     }
 
     @Test
+    void showsEveryBackendOfTheService() {
+        String report =
+                """
+                {"node":"lb1","inSync":true,"services":[{"key":"staging","service":"web","up":1},
+                 {"key":"db","service":"db","up":3},{"key":"web","service":"web","down":2}]}\
+                """;
+        assertThat(why(web(1, 1), list(), report))
+                .endsWith(
+                        "  HAProxy on lb1, backend staging: 1 up, 0 down, 0 drained",
+                        "  HAProxy on lb1: 0 up, 2 down, 0 drained");
+    }
+
+    @Test
     void showsPastOutageAndFailingServersOfHealthyService() {
         JsonNode changes =
                 list(
