@@ -139,13 +139,14 @@ final class HealthEvaluator {
                 balancer.findProblems(this::isExplained, observed.now())
                         .forEach(each -> problems.add(withInstanceRisks(each, balancer)));
             }
-            Problem problem = balancer.isServing() ? null : outageOf(balancer);
+            if (balancer.isServing()) {
+                continue;
+            }
+            Problem problem = outageOf(balancer);
             boolean isNodeGone =
                     checks.isUnreachable(balancer.node())
                             || history.removalOf(balancer.node()) != null;
-            if (problem != null
-                    && isNodeGone
-                    && balancer.status() != LoadBalancer.Status.REPORTING) {
+            if (isNodeGone && balancer.status() != LoadBalancer.Status.REPORTING) {
                 NodeImpact impact = impactOn(balancer.node(), impacts);
                 impact.haproxy.add(problem);
                 impact.symptoms.addAll(problem.symptoms());
@@ -153,7 +154,7 @@ final class HealthEvaluator {
                         .map(name -> services.get(Keys.fold(name)))
                         .filter(Objects::nonNull)
                         .forEach(service -> impact.add(service.health()));
-            } else if (problem != null) {
+            } else {
                 problems.add(problem);
             }
         }
@@ -289,16 +290,9 @@ final class HealthEvaluator {
                 .anyMatch(Difference::unreachable);
     }
 
-    /** Returns the problem of an HAProxy that is not serving, or null if it has been retired. */
-    private @Nullable Problem outageOf(LoadBalancer balancer) {
+    /** Returns the problem of an HAProxy that is not serving. */
+    private Problem outageOf(LoadBalancer balancer) {
         List<Backend> unserved = balancers.unservedBackends(balancer);
-        boolean isRetired =
-                balancer.status() == LoadBalancer.Status.STOPPED
-                        && (balancer.report().stopped()
-                                || history.removalOf(balancer.node()) != null);
-        if (isRetired && unserved.isEmpty()) {
-            return null;
-        }
         Problem problem = balancer.outage();
         List<Symptom> symptoms = new ArrayList<>(problem.symptoms());
         if (balancer.status() == LoadBalancer.Status.SILENT) {

@@ -63,7 +63,7 @@ final class LoadBalancers {
     }
 
     private final List<LoadBalancer> all = new ArrayList<>();
-    private final List<KvPair> expired = new ArrayList<>();
+    private final List<KvPair> obsolete = new ArrayList<>();
     private final Map<String, List<Route>> routes = new TreeMap<>();
     private final Set<String> routedInEffect = new HashSet<>();
     private final List<String> skippedKeys;
@@ -90,6 +90,8 @@ final class LoadBalancers {
                         .flatMap(each -> each.report().services().stream())
                         .map(backend -> Keys.fold(backend.displayName()))
                         .collect(Collectors.toSet());
+        all.stream().filter(this::isReplaced).forEach(each -> obsolete.add(each.pair()));
+        all.removeIf(this::isReplaced);
         for (LoadBalancer balancer : all) {
             balancer.report().services().stream()
                     .filter(Backend::isLocal)
@@ -138,7 +140,7 @@ final class LoadBalancers {
                                     report.problemSince()));
         } else if (reportedAt != null
                 && reportedAt.isBefore(now.minus(ServiceEvaluator.DISAPPEARANCE_TTL))) {
-            expired.add(pair);
+            obsolete.add(pair);
         } else if (reportedAt != null) {
             all.add(withoutReports(pair, report, report.stopped() ? reportedAt : null));
         }
@@ -187,6 +189,13 @@ final class LoadBalancers {
                 since);
     }
 
+    /** Returns whether an HAProxy was retired in order, and others serve all of its backends. */
+    private boolean isReplaced(LoadBalancer balancer) {
+        return balancer.status() == LoadBalancer.Status.STOPPED
+                && (balancer.report().stopped() || history.removalOf(balancer.node()) != null)
+                && unservedBackends(balancer).isEmpty();
+    }
+
     List<LoadBalancer> all() {
         return all;
     }
@@ -209,9 +218,9 @@ final class LoadBalancers {
                         .withAdvice(List.of(advice)));
     }
 
-    /** Returns the reports that are too old to be a problem, and can be deleted. */
-    List<KvPair> expired() {
-        return expired;
+    /** Returns the reports to delete, because they have expired or their HAProxy was replaced. */
+    List<KvPair> obsolete() {
+        return obsolete;
     }
 
     /** Returns the lowercase names of the local services that have a backend. */

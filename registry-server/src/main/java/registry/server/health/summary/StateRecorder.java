@@ -33,8 +33,8 @@ import registry.server.state.Keys;
 
 /**
  * Writes the results of the leader's evaluations to the replicated state: the changes of each
- * service's state, dismissals, and the deletion of expired HAProxy reports. It writes nothing while
- * no state changes.
+ * service's state, dismissals, and the deletion of obsolete HAProxy reports. It writes nothing
+ * while no state changes.
  */
 final class StateRecorder {
     /** Shorter states are not recorded. An example is a new instance before its first check. */
@@ -92,7 +92,7 @@ final class StateRecorder {
         }
         pending = found;
         propose(confirmed);
-        evaluation.balancers().expired().forEach(this::delete);
+        evaluation.balancers().obsolete().forEach(this::delete);
     }
 
     private static List<StateChange> changes(HealthEvaluator evaluation, Instant now) {

@@ -304,6 +304,24 @@ class DisappearanceTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"true, web db, 0", "true, web, 1", "false, web db, 1"})
+    void forgetsStoppedHaproxyOnlyIfItWasRetiredAndReplaced(
+            boolean isOrderly, String takenOver, int problems) {
+        register("a", "web", "passing");
+        register("a", "db", "passing");
+        String fields = isOrderly ? "\"stopped\":true," : "\"problem\":\"no response\",";
+        publish("lb1", fields, false, List.of("web", "db"));
+        publish("lb2", "", true, List.of(takenOver.split(" ")));
+        record();
+
+        // The remaining HAProxy later drops a service.
+        publish("lb2", "", false, List.of("web"));
+
+        assertThat(problems()).hasSize(problems);
+        assertThat(KvTable.list(test.state(), "registry-haproxy/lb1/")).hasSize(problems);
+    }
+
+    @ParameterizedTest
     @CsvSource({"dismiss", "expire"})
     void deletesReportOfStoppedHaproxyWhenProblemEnds(String ending) {
         register("a", "web", "passing");
