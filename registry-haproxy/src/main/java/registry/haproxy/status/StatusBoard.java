@@ -124,11 +124,13 @@ public final class StatusBoard {
                     && !hasServerUp(pass.slots(last.failover().standby()))) {
                 last = Objects.requireNonNull(byKey.get(last.failover().standby()));
             }
+            List<Slot> slots = pass.slots(service.key());
+            boolean awaitsReload = pass.worker() != null && slots.isEmpty();
             backends.add(
                     of(
                             view,
-                            pass.slots(service.key()),
-                            routes(config, service),
+                            slots,
+                            awaitsReload ? List.of() : routes(config, service),
                             last.failover().backup(),
                             errorRates));
         }

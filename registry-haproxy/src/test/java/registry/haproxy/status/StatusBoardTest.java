@@ -19,6 +19,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -47,6 +48,7 @@ import registry.haproxy.runtime.Certificates;
 import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.Worker;
 
 class StatusBoardTest {
     @TempDir private Path directory;
@@ -315,6 +317,31 @@ class StatusBoardTest {
                         "{frontend:web:in,bind:[:82]}",
                         "{frontend:public,bind:[:80],hosts:[*],paths:[/shop]}",
                         "{frontend:public,bind:[:80]}");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"web, true", "other, false"})
+    void backendIsRoutedOnlyIfHaproxyHasLoadedIt(String loaded, boolean routed) {
+        var desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
+        var renderer = new ConfigRenderer(config(1), HaproxyVersion.MIN_SUPPORTED);
+        var slots = Map.of(loaded, List.of(slot(1, 1, 0, 2, 6)));
+        var board = new StatusBoard(directory);
+
+        board.update(
+                new PassResult(
+                        renderer,
+                        null,
+                        desired.views(renderer.config().services()),
+                        new Worker(1, 1, Optional.empty(), slots, slots, Set.of(), Map.of(), false),
+                        false,
+                        new PassResult.Reloads(0, false),
+                        0,
+                        null,
+                        List.of()),
+                false,
+                errorRates);
+
+        assertThat(board.latest().services().getFirst().routed()).isEqualTo(routed);
     }
 
     @Test

@@ -1,5 +1,6 @@
 package registry.server.health.summary;
 
+import static registry.api.HaproxyReport.ServerState.MISSING;
 import static registry.api.HealthSummary.State.DEGRADED;
 import static registry.api.HealthSummary.State.DOWN;
 import static registry.api.HealthSummary.State.HEALTHY;
@@ -368,18 +369,22 @@ final class ServiceEvaluator {
     }
 
     /**
-     * Returns whether a backend selects no instance and is a problem only when requests to it fail.
-     * This applies to the leftover of a published service, and to a subset without a port or route
-     * while another backend serves the service.
+     * Returns whether a backend without a server is a problem only when requests to it fail. This
+     * applies to a backend that HAProxy has not loaded, and to two kinds that select no instance:
+     * the leftover of a published service, and a subset without a port or route while another
+     * backend serves the service.
      */
     private static boolean isUnused(LoadBalancers.Route route, List<LoadBalancers.Route> current) {
         Backend backend = route.backend();
+        if (!backend.differences().isEmpty()) {
+            return !backend.routed()
+                    && backend.differences().stream().allMatch(each -> each.state() == MISSING);
+        }
         boolean isServed =
                 current.stream()
                         .filter(other -> other.balancer().node().equals(route.balancer().node()))
                         .anyMatch(other -> other.backend().up() > 0);
-        return backend.differences().isEmpty()
-                && (backend.published() || (!backend.routed() && isServed));
+        return backend.published() || (!backend.routed() && isServed);
     }
 
     /**

@@ -379,6 +379,22 @@ class HealthEvaluatorTest {
                 .startsWith("HAProxy on lb is out of sync: ");
     }
 
+    @ParameterizedTest
+    @CsvSource({"false, missing, DEGRADED", "true, missing, DOWN", "false, skipped, DOWN"})
+    void backendWithoutServersIsNoOutageUntilHaproxyHasLoadedIt(
+            boolean routed, String state, HealthSummary.State expected) {
+        register("web@a=passing");
+        problemAfterReport(
+                "\"serving\":true,\"problem\":\"cannot bind socket\",",
+                """
+                {"key":"web","service":"web","up":1,"routed":true},
+                {"key":"second","service":"web","routed":%s,"differences":[{"state":"%s"}]}
+                """
+                        .formatted(routed, state));
+
+        assertThat(summary().state()).isEqualTo(expected);
+    }
+
     @Test
     void describesEachFailingBackendOfAService() {
         register("web@a=passing");
