@@ -116,6 +116,8 @@ public record HaproxyReport(
      * @param datacenter the datacenter of the service, or null for the local one
      * @param backup the service or datacenter to which HAProxy has failed over, or null
      * @param error the error of the last catalog query, or null if it succeeded
+     * @param queryFailingSince when the queries started to fail, or null unless they have been
+     *     failing for ten seconds
      * @param lastFailureAt the time of the last failed request if the failures have paused, and
      *     otherwise null
      */
@@ -132,6 +134,7 @@ public record HaproxyReport(
             boolean stale,
             @Nullable Instant lastResponseAt,
             @Nullable String error,
+            @Nullable Instant queryFailingSince,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> unresolvedHosts,
             boolean published,
             boolean routed,
@@ -199,6 +202,7 @@ public record HaproxyReport(
                     stale,
                     lastResponseAt,
                     error,
+                    queryFailingSince,
                     unresolvedHosts,
                     published,
                     routed,

@@ -24,6 +24,7 @@ import registry.haproxy.status.StatusBoard;
  *   <li>The controller is not running, or HAProxy is not responding or not in sync.
  *   <li>There is no report, or the report contains a problem.
  *   <li>A backend has missing or extra servers, or all instances of a service were skipped.
+ *   <li>The query of a service keeps failing.
  * </ul>
  */
 final class StatusCommand {
@@ -68,11 +69,7 @@ final class StatusCommand {
         return ok;
     }
 
-    /**
-     * Prints the status of one service and returns whether that status is acceptable. It is not
-     * acceptable if the service's backend has missing or extra servers, or if the controller
-     * skipped all of the service's instances.
-     */
+    /** Prints the status of one service and returns whether it is acceptable. */
     private static boolean printService(Backend backend) {
         printLine(
                 "service %s: instances=%s up=%s down=%s drained=%s skipped=%s%s",
@@ -108,7 +105,7 @@ final class StatusCommand {
                 ok &= item.state() == ServerState.SKIPPED;
             }
         }
-        return ok;
+        return ok && backend.queryFailingSince() == null;
     }
 
     private static void printLine(String format, @Nullable Object... values) {

@@ -299,6 +299,23 @@ class HaproxyMainTest {
     }
 
     @Test
+    void statusFailsWhileQueryKeepsFailing() throws Exception {
+        try (var controller =
+                new HaproxyController(
+                        ConfigReader.read(directory.resolve("in.yaml")), true, Redirect.DISCARD)) {
+            controller.start();
+            await().until(() -> execute("status") == 0);
+
+            registry.stop();
+            await().until(() -> savedReport().at("/services/0/queryFailingSince").isTextual());
+            assertThat(execute("status")).isEqualTo(1);
+
+            registry.start();
+            await().until(() -> execute("status") == 0);
+        }
+    }
+
+    @Test
     void statusFailsWhenAllInstancesOfServiceAreSkipped() throws Exception {
         registry.put("web", "w2", "web2.example", 20002);
         try (var controller =

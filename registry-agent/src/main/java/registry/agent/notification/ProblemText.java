@@ -61,7 +61,7 @@ record ProblemText(String title, String detail, String advice, @Nullable Instant
                     entry("not serving", "serving status"),
                     entry("disk full", "no space left"),
                     entry("file not found", "no such file|file not found"),
-                    entry("permission denied", "permission denied"));
+                    entry("permission denied", "permission denied|lacks read permission"));
 
     private static Map.Entry<String, Pattern> entry(String cause, String regex) {
         return Map.entry(cause, Pattern.compile(regex, Pattern.CASE_INSENSITIVE));

@@ -101,6 +101,7 @@ public final class SimulatedController {
                             Set.of(),
                             null,
                             null,
+                            null,
                             backend.isStale()));
         }
         try {

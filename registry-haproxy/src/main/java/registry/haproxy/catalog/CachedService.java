@@ -44,6 +44,9 @@ final class CachedService {
      */
     private static final long DATA_LOST_INDEX = -1;
 
+    /** The time for which queries may fail without a problem, as during an agent's restart. */
+    private static final Duration QUERY_GRACE_PERIOD = Duration.ofSeconds(10);
+
     /**
      * A fingerprint of the health query and the service settings that produced these instances.
      * This entry is not used for a service whose current configuration has a different fingerprint.
@@ -61,6 +64,9 @@ final class CachedService {
      * until a DNS lookup succeeds.
      */
     Map<String, HostAddresses> resolved = Map.of();
+
+    /** The time of the first failed query since the last successful one, or null. */
+    @Nullable Instant queryFailingSince;
 
     private final boolean restored;
     private Map<Endpoint, KnownInstance> known = new LinkedHashMap<>();
@@ -241,8 +247,9 @@ final class CachedService {
                 && now.minus(REGISTRATION_GRACE_PERIOD).isAfter(instance.missingSince);
     }
 
-    void recordFailure(String reason) {
+    void recordFailure(String reason, Instant now) {
         error = reason;
+        queryFailingSince = queryFailingSince == null ? now : queryFailingSince;
     }
 
     boolean isKnown() {
@@ -311,6 +318,10 @@ final class CachedService {
                 unresolved,
                 lastResponseAt,
                 reason,
+                queryFailingSince == null
+                                || now.isBefore(queryFailingSince.plus(QUERY_GRACE_PERIOD))
+                        ? null
+                        : queryFailingSince,
                 stale);
     }
 

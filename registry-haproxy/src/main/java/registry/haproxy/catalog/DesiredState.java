@@ -63,6 +63,7 @@ public final class DesiredState {
      *     startup
      * @param error the error of the last query, or a warning that the registry may have lost data.
      *     Null if neither applies.
+     * @param queryFailingSince see {@link registry.api.HaproxyReport.Backend#queryFailingSince}
      * @param stale whether {@code instances} holds the last known instances instead of current
      *     ones. This happens if the registry reports no healthy instance, or if it has not
      *     responded since startup.
@@ -76,6 +77,7 @@ public final class DesiredState {
             Set<String> unresolved,
             @Nullable Instant lastResponseAt,
             @Nullable String error,
+            @Nullable Instant queryFailingSince,
             boolean stale) {
         public View withInstances(List<DesiredServer> served) {
             return with(service, served);
@@ -95,6 +97,7 @@ public final class DesiredState {
                     unresolved,
                     lastResponseAt,
                     error,
+                    queryFailingSince,
                     stale);
         }
     }
@@ -167,8 +170,13 @@ public final class DesiredState {
 
     synchronized void recordFailure(ServiceConfig service, URI agent, String reason) {
         if (!Thread.currentThread().isInterrupted()) {
-            entryForUpdate(service).recordFailure(agent + ": " + reason);
+            entryForUpdate(service).recordFailure(agent + ": " + reason, clock.now());
         }
+    }
+
+    /** Ends a series of failures. An applied response does not, because it may be incomplete. */
+    synchronized void recordSuccess(ServiceConfig service) {
+        entryFor(service).queryFailingSince = null;
     }
 
     /**

@@ -38,6 +38,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(1);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_LOGGED_SKIPS = 20;
+    private static final int MAX_ERROR_LENGTH = 200;
 
     /** The maximum number of permissions that the registry accepts in one authorization request. */
     private static final int MAX_PERMISSION_CHECKS = 64;
@@ -199,6 +200,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         }
         long responseIndex = indexOf(response);
         apply(client, path, response, responseIndex);
+        desired.recordSuccess(service);
         if (failures > 0) {
             log.info("service query recovered: service={} agent={}", service.key(), client.agent());
             failures = 0;
@@ -379,7 +381,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                     client.agent(),
                     LogSanitizer.of(reason));
         }
-        desired.recordFailure(service, client.agent(), LogSanitizer.of(reason));
+        desired.recordFailure(service, client.agent(), LogSanitizer.of(reason, MAX_ERROR_LENGTH));
         // Reset the index. If the cluster was replaced during the outage, the old index may be too
         // high, and the next query would block for the whole wait time.
         index = 0;

@@ -266,6 +266,7 @@ public final class StatusBoard {
                 view.stale(),
                 view.lastResponseAt(),
                 view.error(),
+                view.queryFailingSince(),
                 List.copyOf(view.unresolved()),
                 service.key().contains(":"),
                 !routes.isEmpty(),

@@ -8,6 +8,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -151,6 +152,25 @@ class DesiredStateTest {
         }
         assertThat(state.instances(service(""))).contains(draining(2).instances());
         assertThat(state.view(service("")).error()).isNull();
+    }
+
+    @Test
+    void queryIsFailingFromTenSecondsWithoutSuccess() {
+        DesiredState state = open();
+        ServiceConfig web = service("");
+        for (int round = 0; round < 2; round++) {
+            Instant start = clock.now();
+            for (int second = 0; second < 15; second++) {
+                // A response that ACLs have filtered is applied, and then counts as a failure.
+                state.applyResponse(web, draining(1), 7);
+                state.recordFailure(web, AGENT, "denied");
+                assertThat(state.view(web).queryFailingSince())
+                        .isEqualTo(second < 10 ? null : start);
+                clock.advance(Duration.ofSeconds(1));
+            }
+            state.recordSuccess(web);
+            assertThat(state.view(web).queryFailingSince()).isNull();
+        }
     }
 
     @Test

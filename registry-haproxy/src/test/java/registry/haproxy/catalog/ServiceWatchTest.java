@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AnyDatacenter;
 import registry.common.client.RegistryClient;
 import registry.common.task.Clock;
+import registry.common.task.VirtualClock;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
@@ -172,6 +173,29 @@ class ServiceWatchTest {
     void resetsIndexWhenItGoesBackward() throws IOException {
         startWatch(Duration.ofSeconds(30), agent("50", "3", "3"));
         awaitIndexes("0", "50", "0", "3");
+    }
+
+    @Test
+    void successfulQueryEndsFailuresOfAnEarlierWatch() throws Exception {
+        var clock = new VirtualClock();
+        desired = new DesiredState(directory.resolve("last-good.json"), clock);
+        URI agent = agent("5");
+        desired.recordFailure(service, agent, "denied");
+        clock.advance(Duration.ofMinutes(1));
+        assertThat(desired.view(service).queryFailingSince()).isNotNull();
+
+        try (var client = new RegistryClient(agent, null);
+                var watch =
+                        new ServiceWatch(
+                                List.of(client),
+                                service,
+                                Duration.ofSeconds(1),
+                                desired,
+                                _ -> {})) {
+            watch.queryOnce();
+        }
+
+        assertThat(desired.view(service).queryFailingSince()).isNull();
     }
 
     @Test

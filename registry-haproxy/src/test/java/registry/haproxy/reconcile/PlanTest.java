@@ -174,6 +174,7 @@ class PlanTest {
                                         Set.of(),
                                         null,
                                         null,
+                                        null,
                                         false))
                         .toList();
         var plan = new Plan(renderer, views, true, seen, state, now);

@@ -87,6 +87,7 @@ class WorseningProblemTest {
         HAPROXY_REJECTS_CONFIGURATION(site -> site.report("'problem': 'rejected'")),
         HAPROXY_SKIPS_INSTANCE(site -> site.difference("skipped")),
         HAPROXY_CHECK_FAILS(site -> site.difference("down")),
+        QUERY_FAILS(site -> site.failQueries("web")),
         REMOTE_REQUESTS_FAIL(site ->
                 site.backend(REMOTE + ", 'up': 1, 'failedPercent': 5, 'failureImpact': 'risk'")),
         REMOTE_BACKEND_EMPTY(site -> site.backend(REMOTE + ", 'up': 0, 'routed': true")),
@@ -185,6 +186,35 @@ class WorseningProblemTest {
         assertThat(messages.getLast())
                 .startsWith("[DEGRADED] TLS certificates on server1 have expired")
                 .contains("systemctl reload registry");
+    }
+
+    @Test
+    void failingQueriesOfOneHaproxySendOneMessageAfterTheRiskDelay() {
+        failQueries("web");
+        run(Duration.ofMinutes(4));
+        assertThat(messages).isEmpty();
+        run(Duration.ofMinutes(2));
+
+        check(OTHER_HOST, "shop", "shop", "passing");
+        failQueries("web", "shop");
+        run(LONGER_THAN_RISK_DELAY);
+
+        assertThat(messages)
+                .singleElement()
+                .asString()
+                .startsWith("[DEGRADED] HAProxy on server1 receives no updates for web")
+                .contains("permission denied")
+                .doesNotContain("SECRET");
+    }
+
+    private void failQueries(String... services) {
+        String backend =
+                "{'key': '%s', 'service': '%1$s', 'up': 1, 'queryFailingSince': '%s', 'error': 'SECRET lacks read permission'}";
+        report(
+                "'services': "
+                        + Stream.of(services)
+                                .map(name -> backend.formatted(name, clock.now()))
+                                .toList());
     }
 
     private void run(Duration time) {

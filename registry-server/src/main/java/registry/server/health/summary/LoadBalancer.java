@@ -6,6 +6,7 @@ import static registry.api.HealthSummary.State.DOWN;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -153,6 +154,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                                 "has backends without an available instance",
                                 unavailable),
                         syncProblem(others, now),
+                        queryProblem(),
                         checkProblem(others),
                         skippedProblem(others))
                 .flatMap(Optional::stream)
@@ -208,6 +210,35 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                                 "recent changes have not been applied")
                         .withAdvice(CHECK_LOG)
                         .withSince(reportedAt));
+    }
+
+    /**
+     * Returns one problem with one symptom for all failing queries, as they often share a cause.
+     */
+    private Optional<Problem> queryProblem() {
+        List<Backend> failing =
+                report.services().stream()
+                        .filter(each -> each.queryFailingSince() != null)
+                        .sorted(Comparator.comparing(Backend::queryFailingSince))
+                        .toList();
+        if (failing.isEmpty()) {
+            return Optional.empty();
+        }
+        Backend first = failing.getFirst();
+        String names =
+                HealthMessages.joinNames(
+                        failing.stream().map(Backend::displayName).distinct().toList());
+        Problem problem =
+                problem(
+                        Kind.HAPROXY_ERROR,
+                        DEGRADED,
+                        "receives no updates for " + names,
+                        Objects.toString(first.error(), ""));
+        return Optional.of(
+                withTopic(problem, "queries")
+                        .withServices(failing.stream().map(Backend::service).distinct().toList())
+                        .withAdvice(CHECK_LOG)
+                        .withSince(first.queryFailingSince()));
     }
 
     /** Returns the problem of the instances that fail only HAProxy's check, without symptoms. */

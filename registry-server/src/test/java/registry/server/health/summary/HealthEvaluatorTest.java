@@ -445,6 +445,7 @@ class HealthEvaluatorTest {
     @Test
     void reportsIndependentProblemsOfOneHaproxySeparately() {
         register("web@a=passing db@a=passing");
+        String query = "\"up\":1,\"queryFailingSince\":\"2026-01-01T00:00:00Z\"";
         String local =
                 "{\"service\":\"%s\",\"up\":1,\"differences\":[{\"server\":\"a/%1$s\",\"state\":\"%s\"}]}";
         String remote = "{\"service\":\"%s\",\"datacenter\":\"dc2\",%s}";
@@ -454,6 +455,7 @@ class HealthEvaluatorTest {
                         "\"expiringCertificates\":{\"/a.pem\":\"2999-01-01T00:00:00Z\"},",
                         local.formatted("web", "down"),
                         local.formatted("db", "skipped"),
+                        remote.formatted("w", query),
                         remote.formatted("x", "\"up\":0"),
                         remote.formatted(
                                 "y", "\"up\":1,\"failedPercent\":5,\"failureImpact\":\"risk\""));
