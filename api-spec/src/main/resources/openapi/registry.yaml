@@ -632,10 +632,9 @@ paths:
       tags: [health]
       summary: Dismiss a problem
       description: |-
-        Not in Consul. Ends a problem about a service, node or HAProxy that has disappeared, or about requests that
-        failed in the past. Only a problem with `Dismissible` set can be dismissed. For an HAProxy that has
-        disappeared, the request deletes its last status report. The problem is reported again if the service or
-        HAProxy returns and then disappears again, or if another request fails.
+        Not in Consul. Ends a problem about a service, node or HAProxy that has disappeared. Only a problem with
+        `Dismissible` set can be dismissed. For an HAProxy, the request deletes its last status report. The problem is
+        reported again if the service or HAProxy returns and then disappears again.
 
         Required ACL: `operator:write`, and `node:read` or `service:read` on the problem's `Name`. Services that the
         token cannot read are not dismissed.
@@ -4607,8 +4606,8 @@ components:
               Outage: {type: boolean, description: 'True if clients are affected, and false for a risk.'}
               Timing:
                 type: string
-                enum: [continuous, intermittent, past]
-                description: When the symptom is present. `intermittent` means during each failed attempt to start a service. `past` means that requests have stopped failing, but too few have succeeded since.
+                enum: [continuous, intermittent, expiring]
+                description: When the symptom is present. `intermittent` means during each failed attempt to start a service. `expiring` means while recent requests have failed, so the symptom can also end without a recovery.
     ServiceState:
       type: object
       description: The health of one service, as its clients experience it.
@@ -4627,7 +4626,7 @@ components:
         Backends:
           type: array
           items: {type: string}
-          description: Keys of the HAProxy backends through which clients reach the service, except those whose failed requests have been dismissed or have expired.
+          description: Keys of the HAProxy backends through which clients reach the service.
     HealthCause:
       type: object
       description: A failing or flapping check.
@@ -4669,7 +4668,7 @@ components:
           description: First line of the check's output, truncated to 256 characters. For maintenance mode and for the state of a service, the field contains the reason instead.
         Code:
           type: string
-          enum: [removed_with_node, removed_while_critical, never_passed, dismissed, expired, failures_dismissed]
+          enum: [removed_with_node, removed_while_critical, never_passed, dismissed, expired]
           description: The reason for the removal of an instance or for the state of a service. Omitted if none of these reasons applies.
     CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:

@@ -118,8 +118,9 @@ public record HaproxyReport(
      * @param error the error of the last catalog query, or null if it succeeded
      * @param queryFailingSince when the queries started to fail, or null unless they have been
      *     failing for ten seconds
-     * @param lastFailureAt the time of the last failed request if the failures have paused, and
-     *     otherwise null
+     * @param succeeding whether there is evidence that clients are served: the latest requests have
+     *     succeeded, or the servers were replaced after failures. It is false after a restart, and
+     *     stays false when failures merely expire.
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
     public record Backend(
@@ -143,7 +144,7 @@ public record HaproxyReport(
             Impact failureImpact,
             String failureCause,
             @Nullable Instant failingSince,
-            @Nullable Instant lastFailureAt,
+            boolean succeeding,
             List<String> failingServers,
             List<Difference> differences,
             List<Server> servers,
@@ -186,36 +187,6 @@ public record HaproxyReport(
         /** Returns the name for messages, such as "web" or "web in dc2". */
         public String displayName() {
             return service + (isLocal() ? "" : " in " + datacenter);
-        }
-
-        /** Returns a copy in which no request has failed. */
-        public Backend withoutFailures() {
-            return new Backend(
-                    key,
-                    service,
-                    datacenter,
-                    instances,
-                    up,
-                    down,
-                    drained,
-                    skipped,
-                    stale,
-                    lastResponseAt,
-                    error,
-                    queryFailingSince,
-                    unresolvedHosts,
-                    published,
-                    routed,
-                    backup,
-                    0,
-                    Impact.NONE,
-                    "",
-                    null,
-                    null,
-                    List.of(),
-                    differences,
-                    servers,
-                    routes);
         }
     }
 

@@ -53,8 +53,6 @@ public record HealthChange(
         DISMISSED,
         /** The disappearance of the service is too old to be reported. */
         EXPIRED,
-        /** An operator has dismissed the requests that failed until the time of the entry. */
-        FAILURES_DISMISSED,
         /** A code that only a newer version knows. */
         OTHER;
 

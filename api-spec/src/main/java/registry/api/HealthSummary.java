@@ -144,7 +144,8 @@ public record HealthSummary(
         HAPROXY,
         NODE,
         /**
-         * An HAProxy backend for a service in another datacenter. Only symptoms have this subject.
+         * An HAProxy backend. The summary has it only in symptoms, for a service in another
+         * datacenter.
          */
         BACKEND,
         OTHER;
@@ -283,23 +284,6 @@ public record HealthSummary(
                     id, advice, since, services, causes, List.of(Symptom.risk(subject, name, id)));
         }
 
-        public Problem withDismissible(boolean dismissible) {
-            return new Problem(
-                    id,
-                    kind,
-                    subject,
-                    name,
-                    state,
-                    title,
-                    detail,
-                    advice,
-                    since,
-                    dismissible,
-                    services,
-                    causes,
-                    symptoms);
-        }
-
         public Problem withAdvice(List<Advice> advice) {
             return copy(id, advice, since, services, causes, symptoms);
         }
@@ -373,6 +357,19 @@ public record HealthSummary(
             return new Symptom(subject, name, part, false, Timing.CONTINUOUS);
         }
 
+        /**
+         * Returns the risk that a service's requests fail in a backend of the HAProxy on a node.
+         */
+        public static Symptom failedRequests(String service, String key, String node) {
+            return new Symptom(Subject.SERVICE, service, key + "@" + node, false, Timing.EXPIRING);
+        }
+
+        /** Converts a result of {@link #failedRequests} to a symptom of its backend. */
+        public Symptom toBackend() {
+            String[] keyAndNode = part.split("@", 2);
+            return new Symptom(Subject.BACKEND, keyAndNode[1], keyAndNode[0], outage, timing);
+        }
+
         public Symptom withTiming(Timing timing) {
             return new Symptom(subject, name, part, outage, timing);
         }
@@ -384,8 +381,8 @@ public record HealthSummary(
         CONTINUOUS,
         /** During each failed attempt to start a service, but not between the attempts. */
         INTERMITTENT,
-        /** After requests have stopped failing, while too few have succeeded to show a recovery. */
-        PAST;
+        /** While recent requests have failed. Failures also expire, so its end is no recovery. */
+        EXPIRING;
 
         @JsonCreator
         public static Timing of(String value) {
@@ -414,8 +411,7 @@ public record HealthSummary(
      * @param healthy the number of instances whose checks are all passing and not flapping
      * @param causes the failing checks, at most {@link #MAX_CAUSES}. Warnings come after all other
      *     checks. Within each group, checks that affect more instances come first.
-     * @param backends the keys of the HAProxy backends through which clients reach the service,
-     *     except those whose failed requests have been dismissed or have expired
+     * @param backends the keys of the HAProxy backends through which clients reach the service
      */
     public record ServiceState(
             String name,

@@ -1,6 +1,8 @@
 package registry.simulation;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +12,8 @@ import registry.haproxy.status.SimulatedController;
 
 /** One backend of one HAProxy, and the clients that send requests to it. */
 final class Backend {
+    private static final int MAX_FAILURE_AGE_SECONDS = 300;
+
     final String key;
     final String service;
     private final String tag;
@@ -38,16 +42,13 @@ final class Backend {
     // The experience of the clients. Isolated errors count as successes here.
     private final int[] recentRequests = new int[20];
     private final int[] recentFailures = new int[20];
-    private int consecutiveFailures;
-    private int firstConsecutiveFailure;
+    private final Deque<Failures> consecutiveFailures = new ArrayDeque<>();
     private int lastFailure = -1000;
     private long successesSinceFailure = 1000;
-    private long failuresOfFault;
-    private boolean haveFailuresPaused;
+    private final Deque<Failures> failuresOfFault = new ArrayDeque<>();
     private boolean hadNoServer;
 
-    /** The last report of a stopped controller stays in effect, although the failures may end. */
-    private boolean reportMayShowFailures;
+    private record Failures(int second, int count) {}
 
     Backend(String key, String service, String tag, Random random) {
         this.key = key;
@@ -109,25 +110,20 @@ final class Backend {
 
         recentRequests[now % 20] = isMonitored ? requests : 0;
         recentFailures[now % 20] = isMonitored ? failures : 0;
-        firstConsecutiveFailure = consecutiveFailures == 0 ? now : firstConsecutiveFailure;
         // The failures of an empty backend say nothing about the servers that it gets later.
-        consecutiveFailures =
-                isMonitored && !available.isEmpty() && errorRate > 0 && failures == requests
-                        ? consecutiveFailures + failures
-                        : 0;
+        boolean isObserved = isMonitored && !available.isEmpty();
+        extend(
+                consecutiveFailures,
+                isObserved && errorRate > 0 && failures == requests,
+                now,
+                failures);
+        extend(failuresOfFault, isObserved && errorRate > 0.049, now, failures);
         lastFailure = failures > 0 ? now : lastFailure;
         successesSinceFailure = failures > 0 ? 0 : successesSinceFailure + requests;
-        failuresOfFault =
-                isMonitored && !available.isEmpty() && errorRate > 0.049
-                        ? failuresOfFault + failures
-                        : 0;
 
         boolean hasNoServer = available.isEmpty() && !key.contains(":");
-        haveFailuresPaused |= now - lastFailure >= 19 || !isMonitored;
-        boolean haveResumed = haveFailuresPaused && IntStream.of(recentFailures).sum() >= 15;
-        if (haveResumed || (available.isEmpty() && !hadNoServer)) {
+        if (available.isEmpty() && !hadNoServer) {
             names().forEach(oracle::allowRepetition);
-            haveFailuresPaused &= !haveResumed;
         }
         hadNoServer = available.isEmpty();
         boolean hasOnlyDeadServers = available.isEmpty() && servers.containsValue(false);
@@ -144,17 +140,32 @@ final class Backend {
             // No client has noticed yet, but the outage of the whole service may include it.
             oracle.possibleOutage(key);
         }
-        boolean hasFailedRecently = now - lastFailure < 20 || successesSinceFailure < 400;
-        reportMayShowFailures = isMonitored ? hasFailedRecently : reportMayShowFailures;
+        boolean hasFailedRecently =
+                now - lastFailure < (successesSinceFailure < 400 ? MAX_FAILURE_AGE_SECONDS : 20);
         // A rate of 5% can be distinguished from isolated errors only after several failures.
-        if (failuresOfFault >= 10) {
+        if (total(failuresOfFault) >= 10) {
             oracle.risk(service, this);
-        } else if (hasFailedRecently || reportMayShowFailures) {
+        } else if (hasFailedRecently) {
             oracle.possibleRisk(service, service);
         }
         if (errorRate > 0) {
             oracle.possibleRisk(service, service);
         }
+    }
+
+    /** Adds the failures of one second to a series, or ends the series. */
+    private static void extend(Deque<Failures> series, boolean continues, int now, int count) {
+        if (count > 0) {
+            series.add(new Failures(now, count));
+        }
+        while (!series.isEmpty()
+                && (!continues || now - series.getFirst().second() >= MAX_FAILURE_AGE_SECONDS)) {
+            series.removeFirst();
+        }
+    }
+
+    private static int total(Deque<Failures> series) {
+        return series.stream().mapToInt(Failures::count).sum();
     }
 
     /** Returns the names that a message about the backend's outage must contain. */
@@ -164,7 +175,8 @@ final class Backend {
 
     private boolean keepsFailing() {
         int requests = IntStream.of(recentRequests).sum();
-        return (consecutiveFailures >= 5 && lastFailure - firstConsecutiveFailure >= 10)
+        return (total(consecutiveFailures) >= 5
+                        && lastFailure - consecutiveFailures.getFirst().second() >= 10)
                 || (requests >= 20 && IntStream.of(recentFailures).sum() * 4 >= requests);
     }
 

@@ -68,8 +68,7 @@ final class Balancer {
             }
         }
         if (isMonitored()) {
-            controller =
-                    controller == null ? new SimulatedController(report, site.clock) : controller;
+            controller = controller == null ? new SimulatedController() : controller;
             report =
                     controller.report(
                             configured.stream().map(Backend::state).toList(),

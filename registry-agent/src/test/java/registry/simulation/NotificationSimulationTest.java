@@ -8,10 +8,13 @@ import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntConsumer;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import registry.agent.watch.SimulatedWatch;
 import registry.simulation.Operations.RareFault;
@@ -63,30 +66,85 @@ class NotificationSimulationTest {
         }
     }
 
-    /** The summary omits the backends of a drained host, and then shows their past failures. */
-    @Test
-    void doesNotRepeatPastFailuresAfterReboot() {
-        Random random = Random.from(new SplittableRandom(SEED));
-        var site = new Site(random);
-        Balancer rebooted = site.balancers.getLast();
-        Backend replica = rebooted.backend("replica");
-        for (Balancer balancer : site.balancers) {
-            balancer.backend("primary").requestsPerSecond = 5;
-            balancer.backend("replica").requestsPerSecond = balancer == rebooted ? 5 : 0;
+    /** In the first row, five minutes have too few requests to show the rate. */
+    @ParameterizedTest
+    @CsvSource({"0.05, 0.3, 0", "0.05, 50, 1", "0.3, 0.1, 1", "0.3, 2, 1"})
+    @Tag("verify")
+    void steadyErrorRateSendsNoRepeatedMessages(
+            double errorRate, double requestsPerSecond, int messages) {
+        var site = new Site(Random.from(new SplittableRandom(SEED)));
+        site.balancers.forEach(each -> each.backend("shop").requestsPerSecond = requestsPerSecond);
+        site.clock.after(
+                Duration.ofMinutes(5),
+                () -> site.apps("shop").forEach(app -> app.errorRate = errorRate));
+
+        new SimulatedWatch(site.leader, site.clock, site.oracle::receive)
+                .runUntil(() -> site.now() > HALF_HOUR.toSeconds());
+
+        assertThat(site.oracle.messages).as("%s", site.oracle.log).isEqualTo(messages);
+    }
+
+    /** Each row gives the events after a minute of errors, and the messages that follow DOWN. */
+    @ParameterizedTest
+    @CsvSource({
+        "idle wait, CLOSED",
+        "idle restart wait, CLOSED",
+        "idle reboot wait, CLOSED",
+        "idle stop wait, CLOSED DEGRADED",
+        "idle wait busy, CLOSED DOWN",
+        "wait restart wait, ''",
+        "repair, RESOLVED",
+        "repair idle wait, RESOLVED",
+        "idle restart repair busy, RESOLVED",
+        "idle crash repair, RESOLVED",
+        "idle crash wait restart repair, RESOLVED"
+    })
+    void failedRequestsAreResolvedOnlyIfClientsAreServed(String events, String expected) {
+        var site = new Site(Random.from(new SplittableRandom(SEED)));
+        site.balancers.forEach(
+                balancer -> balancer.backends.forEach(each -> each.requestsPerSecond = 0));
+        // The other load balancer is a standby without requests.
+        Balancer active = site.balancers.getFirst();
+        Backend backend = active.backend("shop");
+        List<App> apps = site.apps("shop");
+        var watch = new SimulatedWatch(site.leader, site.clock, site.oracle::receive);
+        IntConsumer run =
+                seconds -> {
+                    int end = site.now() + seconds;
+                    watch.runUntil(() -> site.now() >= end);
+                };
+        backend.requestsPerSecond = 5;
+        run.accept(30);
+        apps.forEach(app -> app.errorRate = 1);
+        run.accept(60);
+
+        for (String event : events.split(" ")) {
+            switch (event) {
+                case "idle" -> backend.requestsPerSecond = 0;
+                case "busy" -> backend.requestsPerSecond = 5;
+                case "wait" -> run.accept(340);
+                case "crash" -> apps.forEach(app -> app.isRunning = false);
+                case "stop" -> active.isControllerRunning = false;
+                case "restart", "reboot" -> {
+                    active.isControllerRunning = false;
+                    active.host.isOn = event.equals("restart");
+                    run.accept(4);
+                    active.isControllerRunning = true;
+                    active.host.isOn = true;
+                }
+                default -> {
+                    apps.forEach(app -> app.isRunning = true);
+                    apps.forEach(app -> app.errorRate = 0);
+                }
+            }
+            run.accept(6);
         }
-        List<App> apps = site.apps("db");
-        site.clock.after(Duration.ofSeconds(30), () -> apps.forEach(app -> app.errorRate = 1));
-        site.clock.after(Duration.ofSeconds(90), () -> replica.requestsPerSecond = 0.2);
-        site.clock.after(Duration.ofSeconds(90), () -> rebooted.host.isInMaintenance = true);
-        site.clock.after(Duration.ofSeconds(95), () -> rebooted.host.isOn = false);
-        site.clock.after(Duration.ofSeconds(180), () -> rebooted.host.isOn = true);
-        site.clock.after(Duration.ofSeconds(200), () -> rebooted.host.isInMaintenance = false);
-        site.clock.after(Duration.ofSeconds(240), () -> apps.forEach(app -> app.errorRate = 0));
-        site.clock.after(Duration.ofSeconds(240), () -> replica.requestsPerSecond = 5);
+        run.accept(60);
 
-        runUntilIdle(site, new Operations(site, random), Duration.ofMinutes(5));
-
-        assertThat(site.oracle.log).filteredOn(line -> line.contains("[DOWN] db")).hasSize(1);
+        String log = String.join("\n", site.oracle.log);
+        assertThat(Pattern.compile("\\[(\\w+)]").matcher(log).results().map(each -> each.group(1)))
+                .as(log)
+                .containsExactly(("DOWN " + expected).split(" "));
     }
 
     @Test

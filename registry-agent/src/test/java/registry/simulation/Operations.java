@@ -1,7 +1,5 @@
 package registry.simulation;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -223,7 +221,10 @@ final class Operations {
                 });
     }
 
-    /** A service fails under traffic, and is repaired after its clients have given up. */
+    /**
+     * A service fails under traffic until its clients give up. Its failures then expire, or are
+     * lost in a restart, and it fails again.
+     */
     private void failAndBecomeIdle() {
         List<App> apps = site.apps("shop");
         List<Backend> backends = site.balancers.stream().map(each -> each.backend("shop")).toList();
@@ -234,16 +235,19 @@ final class Operations {
         errors.accept(true);
         then(40, () -> setRate.accept(0.0));
         then(1, () -> errors.accept(false));
+        then(0, () -> site.oracle.unrecovered.add("shop"));
         if (random.nextBoolean()) {
             then(
                     between(25, 100),
-                    () -> {
-                        site.oracle.unrecovered.add("shop");
-                        assertThat(site.leader.dismiss("service:shop")).isTrue();
-                    });
-            then(45, () -> site.oracle.checkEnded("shop"));
-            then(0, () -> site.oracle.unrecovered.remove("shop"));
+                    () -> site.balancers.forEach(each -> each.isControllerRunning = false));
+            then(
+                    between(1, 4),
+                    () -> site.balancers.forEach(each -> each.isControllerRunning = true));
+        } else {
+            then(290, () -> site.oracle.checkStillDown("shop"));
         }
+        then(50, () -> site.oracle.checkEnded("shop"));
+        then(0, () -> site.oracle.unrecovered.remove("shop"));
         boolean crashes = random.nextBoolean();
         Consumer<Boolean> next = crashes ? crash : errors;
         then(

@@ -7,7 +7,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -37,14 +36,14 @@ import registry.api.json.Json;
  *   <li>A problem is announced when it has an unreported symptom that has lasted for the delay of
  *       an outage or a risk. This opens or updates an incident, which covers the problem's
  *       symptoms.
- *   <li>Further risks of a service join its open incident without a message. So does a {@link
- *       Timing#PAST} outage. It replaces the original symptom, so the service's next outage is
- *       announced.
+ *   <li>Further risks of a service join its open incident without a message.
  *   <li>An {@link Timing#INTERMITTENT} risk is timed across its gaps, and counts from its third
  *       appearance.
  *   <li>A reported symptom is forgotten after it has been absent for {@link #RECOVERY_DELAY},
  *       unless it is {@linkplain HiddenSymptoms hidden}. An incident ends when it has no symptoms
  *       left, and none of its services is down.
+ *   <li>The end is a recovery if the subjects still exist, and requests succeed again wherever they
+ *       had failed.
  *   <li>A poll that fails or finds no leader shows only the outage {@link #CLUSTER_ID}. Nothing
  *       else starts or ends.
  * </ol>
@@ -73,8 +72,7 @@ public final class ProblemTracker {
     /**
      * A problem that the handler knows, in the form in which it is stored across restarts.
      *
-     * @param announced the symptoms at the time of the last message, and those of the HAProxy
-     *     reports with which they disappeared
+     * @param announced the symptoms at the time of the last message, and later failed requests
      * @param symptoms the symptoms that keep the incident open
      * @param backends the {@link ServiceState#backends} of each service when it was announced
      */
@@ -134,7 +132,6 @@ public final class ProblemTracker {
         long previousPoll = now;
         now = nowNanos;
         services = summary.serviceStates();
-        Set<Symptom> ended = new HashSet<>(currentSymptoms());
         problems.clear();
         boolean hasLeader = summary.leader();
         for (Problem problem : summary.problems()) {
@@ -148,10 +145,6 @@ public final class ProblemTracker {
             lastSeen.replaceAll((_, _) -> now);
         }
         List<Symptom> current = currentSymptoms();
-        if (hasLeader) {
-            current.forEach(ended::remove);
-            attributeToReports(ended);
-        }
         for (Symptom symptom : current) {
             firstSeen.putIfAbsent(symptom, now);
             Long seen = lastSeen.put(symptom, now);
@@ -172,6 +165,7 @@ public final class ProblemTracker {
         firstSeen.keySet().retainAll(lastSeen.keySet());
         gaps.keySet().retainAll(lastSeen.keySet());
         incidents.values().forEach(incident -> incident.symptoms().removeIf(this::hasEnded));
+        incidents.values().forEach(ProblemTracker::rememberFailedRequests);
     }
 
     private long maxGapNanos(Symptom symptom, Set<Symptom> reported) {
@@ -197,20 +191,17 @@ public final class ProblemTracker {
     }
 
     /**
-     * Failing requests disappear when the report of an unmonitored HAProxy expires or is dismissed.
-     * Their end is a recovery only if that report still exists.
+     * Records where requests have failed, so that {@link #end} can look for a recovery there. They
+     * are forgotten if an outage outlasts them, because the end of that outage is the recovery.
      */
-    private void attributeToReports(Set<Symptom> ended) {
-        for (Incident incident : incidents.values()) {
-            if (incident.symptoms().stream()
-                    .anyMatch(each -> each.subject() == Subject.SERVICE && ended.contains(each))) {
-                ended.stream()
-                        .filter(each ->
-                                each.subject() == Subject.HAPROXY
-                                        && !incident.announced().contains(each))
-                        .forEach(incident.announced()::add);
-            }
+    private static void rememberFailedRequests(Incident incident) {
+        if (incident.symptoms().stream().anyMatch(Symptom::outage)) {
+            incident.announced().removeIf(each -> each.timing() == Timing.EXPIRING);
         }
+        incident.symptoms().stream()
+                .filter(each ->
+                        each.timing() == Timing.EXPIRING && !incident.announced().contains(each))
+                .forEach(incident.announced()::add);
     }
 
     /**
@@ -224,14 +215,6 @@ public final class ProblemTracker {
                     .filter(current::contains)
                     .forEach(incident.symptoms()::add);
         }
-        current.stream()
-                .filter(each -> each.timing() == Timing.PAST)
-                .filter(each -> {
-                    Symptom original = each.withTiming(Timing.CONTINUOUS);
-                    return incident.symptoms().contains(original)
-                            || incident.announced().contains(original);
-                })
-                .forEach(incident.symptoms()::add);
         Set<String> affected =
                 incident.symptoms().stream()
                         .filter(each -> each.subject() == Subject.SERVICE && !each.name().isEmpty())
@@ -344,10 +327,10 @@ public final class ProblemTracker {
                 incident.announced().stream()
                         .filter(each -> !each.name().isEmpty())
                         .map(each ->
-                                Symptom.risk(
-                                        each.subject(),
-                                        each.name(),
-                                        each.subject() == Subject.BACKEND ? each.part() : ""))
+                                each.subject() == Subject.BACKEND
+                                                || each.timing() == Timing.EXPIRING
+                                        ? each
+                                        : Symptom.risk(each.subject(), each.name(), ""))
                         .collect(Collectors.toSet());
         try {
             for (Symptom subject : subjects) {
@@ -383,6 +366,10 @@ public final class ProblemTracker {
     private static boolean hasRecovered(
             Symptom symptom, Optional<ServiceState> state, Incident incident, Inventory inventory)
             throws IOException, InterruptedException {
+        boolean isOfRequests = symptom.timing() == Timing.EXPIRING;
+        if (isOfRequests && symptom.subject() == Subject.SERVICE) {
+            return hasRecovered(symptom.toBackend(), state, incident, inventory);
+        }
         String name = symptom.name();
         return switch (symptom.subject()) {
             case SERVICE ->
@@ -398,8 +385,9 @@ public final class ProblemTracker {
             case BACKEND ->
                     inventory.reports(name).stream()
                             .flatMap(report -> report.services().stream())
+                            .filter(each -> each.key().equals(symptom.part()))
                             .anyMatch(each ->
-                                    each.key().equals(symptom.part()) && !each.hasRequestRisk());
+                                    !isOfRequests || each.succeeding() || each.hasFailedOver());
             case OTHER -> true;
         };
     }

@@ -147,18 +147,6 @@ class HealthWatchTest {
     }
 
     @Test
-    void outageThatEndsWithAnExpiredReportIsNoRecovery() {
-        Problem web = down(Kind.CHECKS_FAILING, "web", "");
-        Problem unmonitored =
-                down(Kind.CHECKS_FAILING, "lb1", "")
-                        .withSymptoms(List.of(Symptom.risk(Subject.HAPROXY, "lb1", "")));
-        Instant expiry = clock.now().plusSeconds(60);
-        runTimeline(
-                120, () -> clock.now().isBefore(expiry) ? List.of(web, unmonitored) : List.of());
-        assertThat(texts().getLast()).contains("[CLOSED]", "web is down");
-    }
-
-    @Test
     @Tag("verify")
     void neitherRepeatsNorLosesChangesAfterRestartsAndHandlerFailures() {
         var random = new Random(1);

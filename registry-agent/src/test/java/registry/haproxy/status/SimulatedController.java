@@ -56,11 +56,6 @@ public final class SimulatedController {
 
     private final ErrorRateTracker errorRates = new ErrorRateTracker();
 
-    /** Starts a controller that finds the given report in its data directory. */
-    public SimulatedController(HaproxyReport lastReport, Clock clock) {
-        errorRates.restore(lastReport.services(), clock.nanos());
-    }
-
     private static void publish(String rule, String name) {
         ObjectNode json = Json.mapper().valueToTree(SERVICES.get("web"));
         json.put("Key", rule + ":" + name).put("Service", name);

@@ -115,11 +115,9 @@ record HealthFormatter(ZonedDateTime now) {
         }
         if (problem.dismissible()) {
             String id = shellWord(problem.id());
-            String condition =
-                    problem.kind() == Kind.REQUESTS_FAILING || problem.kind() == Kind.HAPROXY_ERROR
-                            ? "If this has been fixed"
-                            : "If this is intended";
-            lines.add(Line.indented(condition + ", dismiss the problem: registry dismiss " + id));
+            lines.add(
+                    Line.indented(
+                            "If this is intended, dismiss the problem: registry dismiss " + id));
         }
         return lines;
     }
@@ -201,12 +199,7 @@ record HealthFormatter(ZonedDateTime now) {
         }
         if (backend.failedPercent() > 0) {
             int percent = backend.failedPercent();
-            parts.add(
-                    (percent < 100 ? "at least " : "")
-                            + percent
-                            + "% of requests "
-                            + (backend.lastFailureAt() == null ? "are" : "were")
-                            + " failing");
+            parts.add((percent < 100 ? "at least " : "") + percent + "% of requests are failing");
         }
         backend.failingServers().forEach(server -> parts.add(server + " is failing"));
         for (Difference difference : backend.differences()) {

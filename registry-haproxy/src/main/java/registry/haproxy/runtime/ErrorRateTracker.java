@@ -8,10 +8,8 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import registry.api.HaproxyReport.Backend;
 import registry.haproxy.runtime.FailureWindow.Cause;
 
 /**
@@ -96,11 +94,6 @@ public final class ErrorRateTracker {
     private final Map<Key, FailureWindow> windows = new HashMap<>();
     private Map<Key, Counters> counters = Map.of();
 
-    /** Restores the failures in the last status report, so that a restart does not end them. */
-    public void restore(List<Backend> backends, long now) {
-        backends.forEach(backend -> of(backend.key()).restore(backend, now));
-    }
-
     /**
      * Samples HAProxy's counters. Call this about once a second.
      *
@@ -116,10 +109,6 @@ public final class ErrorRateTracker {
             var key = new Key(row.getOrDefault("pxname", ""), row.getOrDefault("svname", ""));
             Counters current = Counters.of(row);
             sampled.put(key, current);
-            if (!counters.containsKey(key) && current.failures() == 0) {
-                // Any restored failures are those of an earlier HAProxy, such as before a reboot.
-                windows.remove(key);
-            }
             Counters previous = counters.getOrDefault(key, current);
             if (current.sessions() < previous.sessions()
                     || current.failures() < previous.failures()) {

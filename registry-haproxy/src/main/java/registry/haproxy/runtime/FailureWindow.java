@@ -3,13 +3,11 @@ package registry.haproxy.runtime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HaproxyReport.Impact;
@@ -18,7 +16,7 @@ import registry.api.HaproxyReport.ServerState;
 
 /**
  * The recent requests of a backend or server, and what their failures mean for clients. The window
- * covers 20 seconds or 400 requests, whichever is more, so a lack of requests changes nothing. Not
+ * covers 20 seconds or 400 requests, whichever is more, but never more than five minutes. Not
  * thread-safe.
  *
  * <ol>
@@ -26,15 +24,15 @@ import registry.api.HaproxyReport.ServerState;
  *       of the requests in 20 seconds. It lasts until less than 10% fail.
  *   <li>A risk starts when clearly more than 2.5% of the requests fail. It lasts until less than
  *       1.5% fail.
- *   <li>Both also end once the failures have stopped, and either the servers have been replaced or
- *       too many requests have succeeded to be explained by chance.
- *   <li>If no server accepted the last failed connection, it is enough that a server has come up
- *       since. A connection pool reconnects only once, so its successes would be too few.
+ *   <li>Both also end once the failures have stopped, and either too many requests have succeeded
+ *       to be explained by chance, or every server that is up has come up since. A connection pool
+ *       reconnects only once, so its successes would be too few.
  * </ol>
  */
 public final class FailureWindow {
     private static final long WINDOW_NANOS = Duration.ofSeconds(20).toNanos();
     private static final int WINDOW_REQUESTS = 400;
+    private static final long MAX_AGE_NANOS = Duration.ofMinutes(5).toNanos();
 
     private static final int MIN_REPORTED_FAILURES = 3;
     private static final int MIN_OUTAGE_FAILURES = 5;
@@ -49,9 +47,6 @@ public final class FailureWindow {
 
     /** The failures beyond {@link #RISK_START_RATE} that start a risk, as in a CUSUM test. */
     private static final int MIN_EXCESS_FAILURES = 4;
-
-    /** The failures in 20 seconds that show a new outage after a pause. */
-    private static final int MIN_RESUMED_FAILURES = 15;
 
     private static final long RECOVERY_DELAY_NANOS = Duration.ofSeconds(15).toNanos();
     private static final double FALSE_RECOVERY_PROBABILITY = 0.001;
@@ -69,32 +64,24 @@ public final class FailureWindow {
         Cause(String text) {
             this.text = text;
         }
-
-        private static Cause of(String text) {
-            return Stream.of(values())
-                    .filter(each -> each.text.equals(text))
-                    .findFirst()
-                    .orElse(SERVER_ERROR);
-        }
     }
 
-    /** The requests that ended between two samples, and the servers that were up. */
-    private record Bucket(long nanos, long requests, long failures, Set<String> servers) {}
+    /** The requests that ended between two samples. */
+    private record Bucket(long nanos, long requests, long failures) {}
 
     /** The buckets that have requests, newest first. */
     private final List<Bucket> buckets = new ArrayList<>();
 
     private Set<String> servers = Set.of();
 
-    /** The servers that are up, and have come up since the last failure. */
-    private final Set<String> startedServers = new HashSet<>();
+    /** The servers that have been up without interruption since the last failure. */
+    private Set<String> suspects = new HashSet<>();
 
     private Impact impact = Impact.NONE;
     private int percent;
     private Cause cause = Cause.SERVER_ERROR;
     private @Nullable Instant since;
-    private @Nullable Instant lastFailureAt;
-    private boolean haveFailuresPaused;
+    private boolean isSucceeding;
 
     /**
      * Adds the requests since the last call. Negative successes revoke earlier ones, because a TCP
@@ -103,14 +90,17 @@ public final class FailureWindow {
     void add(long successes, long failures, Cause failureCause, long now, Instant wallTime) {
         revokeSuccesses(-successes);
         if (successes > 0 || failures > 0) {
-            buckets.addFirst(new Bucket(now, Math.max(0, successes) + failures, failures, servers));
+            buckets.addFirst(new Bucket(now, Math.max(0, successes) + failures, failures));
+            isSucceeding = successes > failures;
         }
+        buckets.removeIf(bucket -> now - bucket.nanos() >= MAX_AGE_NANOS);
         if (failures > 0) {
             cause = failureCause;
-            startedServers.clear();
+            suspects = new HashSet<>(servers);
         }
         if (impact != Impact.NONE && hasRecovered(now)) {
             buckets.removeIf(bucket -> bucket.failures() > 0);
+            isSucceeding = true;
         }
         truncate(fromFirstFailure(latest(WINDOW_REQUESTS, now)), now);
 
@@ -120,13 +110,7 @@ public final class FailureWindow {
         if (isWorse) {
             truncate(evidence, now);
         }
-        lastFailureAt = failures > 0 || lastFailureAt == null ? wallTime : lastFailureAt;
-        long recentFailures = impact == Impact.NONE ? 0 : failures(latest(0, now));
-        boolean wasPaused = haveFailuresPaused;
-        haveFailuresPaused = !isWorse && recentFailures < (wasPaused ? MIN_RESUMED_FAILURES : 1);
-        if (wasPaused && !haveFailuresPaused && !isWorse) {
-            since = wallTime.minusNanos(now - fromFirstFailure(latest(0, now)).getLast().nanos());
-        }
+        isSucceeding &= impact == Impact.NONE;
         List<Bucket> failing = fromFirstFailure(evidence);
         percent =
                 impact == Impact.NONE && failures(evidence) < MIN_REPORTED_FAILURES
@@ -185,14 +169,7 @@ public final class FailureWindow {
         if (failing.isEmpty() || now - failing.getFirst().nanos() < RECOVERY_DELAY_NANOS) {
             return false;
         }
-        if ((cause == Cause.NO_SERVER || cause == Cause.CONNECTION_FAILED)
-                && !startedServers.isEmpty()) {
-            return true;
-        }
-        boolean areServersReplaced =
-                !servers.isEmpty()
-                        && failing.stream()
-                                .allMatch(each -> Collections.disjoint(each.servers(), servers));
+        boolean areServersReplaced = !servers.isEmpty() && suspects.isEmpty();
         // Assume two more successes, because a few failures do not prove that all requests fail.
         double successRate = 1 - failures(failing) / (requests(failing) + 2.0);
         double successes = requests(all) - requests(failing);
@@ -203,10 +180,7 @@ public final class FailureWindow {
         for (int i = 0; i < buckets.size() && count > 0; i++) {
             Bucket old = buckets.get(i);
             long revoked = Math.min(count, old.requests() - old.failures());
-            buckets.set(
-                    i,
-                    new Bucket(
-                            old.nanos(), old.requests() - revoked, old.failures(), old.servers()));
+            buckets.set(i, new Bucket(old.nanos(), old.requests() - revoked, old.failures()));
             count -= revoked;
         }
         buckets.removeIf(bucket -> bucket.requests() == 0);
@@ -288,45 +262,18 @@ public final class FailureWindow {
         return since;
     }
 
-    /**
-     * Returns the time of the last failure if a risk or outage has outlasted its failures, and
-     * otherwise null. That is so from 20 seconds without a failure until many requests fail again,
-     * so the occasional requests of a quiet service count as one outage.
-     */
-    public @Nullable Instant lastFailureAt() {
-        return impact != Impact.NONE && haveFailuresPaused ? lastFailureAt : null;
+    /** Returns the value of {@link Backend#succeeding}. */
+    public boolean isSucceeding() {
+        return isSucceeding;
     }
 
     /** Attributes later requests to the servers that are up. */
     public void setServers(List<Server> all) {
-        Set<String> up =
+        servers =
                 all.stream()
                         .filter(server -> server.state() == ServerState.UP)
                         .map(server -> server.instance() + " " + server.address())
                         .collect(Collectors.toSet());
-        startedServers.retainAll(up);
-        up.stream().filter(server -> !servers.contains(server)).forEach(startedServers::add);
-        // The buckets share one set while the servers are unchanged.
-        servers = up.equals(servers) ? servers : up;
-    }
-
-    /** Continues the risk or outage that an earlier process reported. */
-    void restore(Backend backend, long now) {
-        impact = backend.failureImpact();
-        if (impact != Impact.NONE) {
-            setServers(backend.servers());
-            percent = Math.clamp(backend.failedPercent(), 1, 100);
-            cause = Cause.of(backend.failureCause());
-            // Only if there was no server at the last failure must the current ones have come up.
-            if (cause != Cause.NO_SERVER) {
-                startedServers.clear();
-            }
-            since = backend.failingSince();
-            lastFailureAt = backend.lastFailureAt();
-            haveFailuresPaused = lastFailureAt != null;
-            // The percentage was rounded down, so assume a rate that keeps the impact.
-            int failures = Math.max(percent, impact == Impact.OUTAGE ? 20 : 4);
-            buckets.add(new Bucket(now - WINDOW_NANOS, 100, failures, servers));
-        }
+        suspects.retainAll(servers);
     }
 }

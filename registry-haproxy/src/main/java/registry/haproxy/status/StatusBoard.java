@@ -163,11 +163,6 @@ public final class StatusBoard {
         return !latest.equals(previous);
     }
 
-    /** Reads the report that was saved last, possibly by an earlier process. */
-    Optional<HaproxyReport> saved() throws IOException {
-        return read(file.resolveSibling(""));
-    }
-
     /** Writes the latest report to the data directory. */
     void save() throws IOException {
         AtomicFile.write(file, Json.writePretty(latest));
@@ -275,7 +270,7 @@ public final class StatusBoard {
                 requests.impact(),
                 requests.cause().orElse(""),
                 requests.since(),
-                requests.lastFailureAt(),
+                requests.isSucceeding(),
                 failingServers,
                 differences,
                 servers,

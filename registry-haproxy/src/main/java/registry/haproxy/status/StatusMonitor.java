@@ -1,7 +1,6 @@
 package registry.haproxy.status;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,11 +67,6 @@ public final class StatusMonitor implements AutoCloseable {
         this.clock = clock;
         this.forceReload = forceReload;
         this.loop = new Loop("status-monitor", clock, this::step);
-        try {
-            board.saved().ifPresent(saved -> errorRates.restore(saved.services(), clock.nanos()));
-        } catch (IOException | UncheckedIOException e) {
-            log.warn("failed to read the last status report: error=\"{}\"", e.getMessage());
-        }
     }
 
     /** Records the result of a pass. The first call starts the loop. */

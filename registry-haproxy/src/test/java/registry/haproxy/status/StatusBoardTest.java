@@ -175,7 +175,7 @@ class StatusBoardTest {
         sampleCounters(0, "web,srv1,0,0,0 web,srv2,0,0,0 web,BACKEND,0,0,0");
         sampleCounters(4, "web,srv1,20,20,10,10 web,srv2,20,0,0 web,BACKEND,40,20,10,10");
         // A reload resets the counters, and no further request arrives.
-        sampleCounters(600, "web,srv1,0,0,0 web,srv2,0,0,0 web,BACKEND,0,0,0");
+        sampleCounters(200, "web,srv1,0,0,0 web,srv2,0,0,0 web,BACKEND,0,0,0");
 
         JsonNode web = report(config(1), 2, slots).at("/services/0");
         assertThat(web.path("failedPercent").asInt()).isEqualTo(50);
@@ -183,19 +183,22 @@ class StatusBoardTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"1, outage", "2, none"})
-    void restoredOutageEndsWithoutRequestsOnlyIfServerIsReplaced(int server, String impact)
-            throws IOException {
-        ObjectNode saved = report(config(1), 2, List.of(slot(1, 1, 0, 2, 6)));
-        saved.withObject("/services/0")
-                .put("failureImpact", "outage")
-                .put("failedPercent", 100)
-                .put("failingSince", Instant.EPOCH.toString());
-        errorRates.restore(parse(saved).services(), 0);
+    @CsvSource({
+        "299, 1, outage, false",
+        "300, 1, none, false",
+        "15, 2, none, true",
+        "14, 2, outage, false"
+    })
+    void outageEndsWithoutRequestsIfItExpiresOrItsServerIsReplaced(
+            int idleSeconds, int server, String impact, boolean succeeding) throws IOException {
+        sampleCounters(0, "web,BACKEND,0,0,0");
+        report(config(1), 2, List.of(slot(1, 1, 0, 2, 6)));
+        sampleCounters(1, "web,BACKEND,20,20,20");
         report(config(1), 2, List.of(slot(1, server, 0, 2, 6)));
-        sampleCounters(600, "web,BACKEND,9,9,9");
+        sampleCounters(1 + idleSeconds, "web,BACKEND,20,20,20");
 
         assertThat(web().path("failureImpact").asText()).isEqualTo(impact);
+        assertThat(web().path("succeeding").asBoolean()).isEqualTo(succeeding);
     }
 
     /** Each number is the increase per second of one error counter. */
@@ -206,9 +209,10 @@ class StatusBoardTest {
         "2, 2, 0, true, none",
         "0, 2, 0, false, outage",
         "2, 2, 0, false, outage",
-        "0, 0, 2, true, outage"
+        "0, 0, 2, true, none",
+        "0, 0, 2, false, outage"
     })
-    void serverThatComesUpEndsOnlyAnOutageOfConnections(
+    void restartOfTheOnlyServerEndsAnOutage(
             int refused, int unconnected, int aborted, boolean restarts, String impact)
             throws IOException {
         ControllerConfig config = config(1);

@@ -77,10 +77,7 @@ public final class HistoryRetention {
     }
 
     private static boolean supersedes(HealthChange newer, HealthChange older) {
-        return newer.checkId().equals(older.checkId())
-                && subject(newer).equals(subject(older))
-                // Dismissed requests stay dismissed when the state of their service changes.
-                && (older.code() != Code.FAILURES_DISMISSED || newer.code() == older.code());
+        return newer.checkId().equals(older.checkId()) && subject(newer).equals(subject(older));
     }
 
     private static String subject(HealthChange entry) {
@@ -98,13 +95,8 @@ public final class HistoryRetention {
     }
 
     private static boolean isNeededState(Tx tx, HealthChange entry) {
-        if (entry.code() == Code.FAILURES_DISMISSED) {
-            return true;
-        }
-        // Any state is needed after a retained dismissal, which would otherwise be the latest.
         SortedMap<String, HealthChange> states = HealthHistoryTable.states(tx, entry.serviceName());
-        return states.lastKey().equals(entry.id())
-                && (isProblem(entry) || isClosed(entry) || states.size() > 1);
+        return states.lastKey().equals(entry.id()) && (isProblem(entry) || isClosed(entry));
     }
 
     /** Returns whether the removal of an instance may be the start of a current problem. */

@@ -157,6 +157,6 @@ function DismissAction({problem}) {
         <${Action} label="Dismiss" run=${run}
             command=${() => `registry dismiss ${shellArgument(problem.ID)}`}>
             Removes <b><${Name} text=${problem.Title}/></b> from the health summary for all users.
-            Dismiss a problem only if the shutdown was intended or the failure has been fixed.
+            Dismiss a problem only if the shutdown was intended.
         <//>`;
 }

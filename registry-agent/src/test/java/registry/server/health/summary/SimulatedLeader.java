@@ -8,7 +8,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import registry.agent.notification.Inventory;
-import registry.api.ApiException;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReports;
 import registry.api.HealthSummary;
@@ -85,17 +84,6 @@ public final class SimulatedLeader implements Proposer, Inventory {
             recorder.reset();
         }
         return summary;
-    }
-
-    /** Dismisses a problem, and returns false if it does not exist or cannot be dismissed. */
-    public boolean dismiss(String id) {
-        HealthEvaluator evaluator = evaluator("");
-        try {
-            recorder.dismiss(id, evaluator, evaluator.evaluate(List.of()).problems(), clock.now());
-            return true;
-        } catch (ApiException rejected) {
-            return false;
-        }
     }
 
     @Override

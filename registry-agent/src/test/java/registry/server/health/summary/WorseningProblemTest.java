@@ -17,6 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.agent.watch.SimulatedWatch;
 import registry.api.CatalogRegistration;
@@ -207,6 +208,37 @@ class WorseningProblemTest {
                 .doesNotContain("SECRET");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "risk, true, healthy",
+        "risk, false, unknown",
+        "outage, true, healthy",
+        "outage, false, unknown"
+    })
+    void failedRequestsToAnotherDatacenterAreResolvedOnlyBySuccesses(
+            String impact, boolean succeeding, String end) {
+        backend(REMOTE + ", 'up': 1, 'failedPercent': 20, 'failureImpact': '" + impact + "'");
+        run(LONGER_THAN_RISK_DELAY);
+        backend(REMOTE + ", 'up': 1, 'succeeding': " + succeeding);
+        run(Duration.ofMinutes(1));
+
+        assertThat(messages).hasSize(2);
+        assertThat(states.values()).containsExactly(end);
+    }
+
+    @Test
+    void outageThatEndsWithAnExpiredReportIsNoRecovery() {
+        backend("'key': 'web', 'service': 'web', 'up': 0, 'routed': true");
+        run(Duration.ofMinutes(1));
+        Failure.CONTROLLER_CRASHES.inject.accept(this);
+        run(LONGER_THAN_RISK_DELAY);
+        assertThat(states).containsEntry("service:web", "down");
+
+        clock.advance(Duration.ofDays(1));
+        run(Duration.ofMinutes(1));
+        assertThat(states).containsEntry("service:web", "unknown");
+    }
+
     private void failQueries(String... services) {
         String backend =
                 "{'key': '%s', 'service': '%1$s', 'up': 1, 'queryFailingSince': '%s', 'error': 'SECRET lacks read permission'}";
@@ -255,7 +287,7 @@ class WorseningProblemTest {
                         new Session(
                                 session, "", HOST, 0, Session.RELEASE, "", List.of(), null, 0, 0),
                         0));
-        backend(REMOTE + ", 'up': 1");
+        backend(REMOTE + ", 'up': 1, 'succeeding': true");
     }
 
     private void failHost() {

@@ -268,19 +268,7 @@ final class HealthEvaluator {
                         .withSince(health.since())
                         .withServices(List.of(health.name()))
                         .withCauses(health.causes())
-                        .withDismissible(
-                                kind.isDismissible()
-                                        || (kind == Kind.REQUESTS_FAILING
-                                                && haveFailuresPaused(health.name())))
                         .withSymptoms(service.symptoms()));
-    }
-
-    private boolean haveFailuresPaused(String service) {
-        return LoadBalancer.haveFailuresPaused(
-                balancers.routesTo(service).stream()
-                        .filter(LoadBalancers.Route::isInEffect)
-                        .map(LoadBalancers.Route::backend)
-                        .toList());
     }
 
     private boolean cannotConnectTo(String service) {

@@ -129,13 +129,10 @@ final class HealthMessages {
 
     static String failingRequests(String haproxyNode, Backend backend) {
         List<String> servers = backend.failingServers();
-        return "%s on %s %s%s%s%s"
+        return "%s on %s are failing%s%s%s"
                 .formatted(
                         failureRate(backend),
                         haproxyNode,
-                        backend.lastFailureAt() == null
-                                ? "are failing"
-                                : "were failing when last tried",
                         inBackend(backend),
                         backend.failureCause().isEmpty() ? "" : ": " + backend.failureCause(),
                         servers.isEmpty() ? "" : " (affected servers: " + joinNames(servers) + ")");

@@ -33,7 +33,6 @@ final class HistoryIndex {
     private final Map<String, HealthChange> presentStates = new HashMap<>();
     private final Map<String, HealthChange> losses = new HashMap<>();
     private final Map<String, HealthChange> usables = new HashMap<>();
-    private final Map<String, HealthChange> failureDismissals = new HashMap<>();
 
     HistoryIndex(State state, Instant now) {
         Instant flapStart = now.minus(FLAP_WINDOW);
@@ -68,9 +67,6 @@ final class HistoryIndex {
             if (!change.to().equals(HealthSummary.State.DOWN.jsonValue())) {
                 usables.put(service, change);
             }
-        }
-        if (change.code() == HealthChange.Code.FAILURES_DISMISSED) {
-            failureDismissals.put(service, change);
         }
     }
 
@@ -128,14 +124,6 @@ final class HistoryIndex {
     /** Returns the latest entry that shows that the service had a usable instance. */
     @Nullable HealthChange lastUsable(String service) {
         return usables.get(Keys.fold(service));
-    }
-
-    /**
-     * Returns whether the requests to a service that failed until this time have been dismissed.
-     */
-    boolean areFailuresDismissed(String service, Instant lastFailure) {
-        HealthChange dismissal = failureDismissals.get(Keys.fold(service));
-        return dismissal != null && !lastFailure.isAfter(dismissal.time());
     }
 
     /** Returns the latest registration or deregistration of each service. */

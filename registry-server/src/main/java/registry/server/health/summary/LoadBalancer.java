@@ -164,12 +164,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     private Optional<Problem> remoteProblem(
             Kind kind, String topic, String predicate, List<Backend> backends) {
         return backendProblem(kind, severity(backends), predicate, backends, _ -> true)
-                .map(problem ->
-                        withTopic(problem, topic)
-                                .withSymptoms(remoteSymptoms(backends))
-                                .withDismissible(
-                                        kind == Kind.HAPROXY_ERROR
-                                                && haveFailuresPaused(backends)));
+                .map(problem -> withTopic(problem, topic).withSymptoms(remoteSymptoms(backends)));
     }
 
     /** Returns the controller's error, or else the changes that HAProxy has not applied. */
@@ -310,12 +305,12 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
         return problem.withId(problem.id() + ":" + topic);
     }
 
-    private static HealthSummary.State severity(List<Backend> backends) {
-        return backends.stream().anyMatch(LoadBalancer::affectsClients) ? DOWN : DEGRADED;
+    private HealthSummary.State severity(List<Backend> backends) {
+        return backends.stream().anyMatch(this::affectsClients) ? DOWN : DEGRADED;
     }
 
-    private static boolean affectsClients(Backend backend) {
-        return backend.hasRequestOutage()
+    private boolean affectsClients(Backend backend) {
+        return (isServing() && backend.hasRequestOutage())
                 || (backend.isUnavailable() && backend.routed() && !backend.published());
     }
 
@@ -348,13 +343,12 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                 continue;
             }
             if (affectsClients(backend)) {
-                boolean isPast = !backend.isUnavailable() && backend.lastFailureAt() != null;
-                symptoms.add(
-                        symptom(backend, true)
-                                .withTiming(isPast ? Timing.PAST : Timing.CONTINUOUS));
-            } else if (backend.hasRequestRisk()
-                    || (backend.isUnavailable() && !backend.published())) {
+                symptoms.add(symptom(backend, true));
+            } else if (backend.isUnavailable() && !backend.published()) {
                 symptoms.add(symptom(backend, false));
+            }
+            if (isServing() && backend.hasRequestRisk()) {
+                symptoms.add(symptom(backend, false).withTiming(Timing.EXPIRING));
             }
         }
         return symptoms;
@@ -366,11 +360,6 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                 .filter(each -> each.state() == ServerState.SKIPPED)
                 .map(each -> symptom(each.server(), false))
                 .toList();
-    }
-
-    static boolean haveFailuresPaused(List<Backend> backends) {
-        return backends.stream()
-                .allMatch(each -> each.failedPercent() == 0 || each.lastFailureAt() != null);
     }
 
     Symptom symptom(Backend remote, boolean isOutage) {

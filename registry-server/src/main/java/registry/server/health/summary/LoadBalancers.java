@@ -55,11 +55,6 @@ final class LoadBalancers {
             return balancer.status() != LoadBalancer.Status.STOPPED
                     && balancer.report().wasServing();
         }
-
-        boolean hasOnlyPastFailures() {
-            return backend.lastFailureAt() != null
-                    || balancer.status() == LoadBalancer.Status.SILENT;
-        }
     }
 
     private final List<LoadBalancer> all = new ArrayList<>();
@@ -68,9 +63,6 @@ final class LoadBalancers {
     private final Set<String> routedInEffect = new HashSet<>();
     private final List<String> skippedKeys;
     private final Set<String> servedBackends;
-
-    /** The keys of the backends whose failed requests have been dismissed or have expired. */
-    private final Set<String> closedBackends = new HashSet<>();
 
     private final State state;
     private final HistoryIndex history;
@@ -82,7 +74,7 @@ final class LoadBalancers {
         this.observed = observed;
         var reports =
                 HaproxyReports.of(KvTable.list(state, HaproxyReport.KV_PREFIX), MAX_REPORT_BYTES);
-        reports.decoded().forEach(each -> add(each.pair(), withoutClosedFailures(each.report())));
+        reports.decoded().forEach(each -> add(each.pair(), each.report()));
         skippedKeys = reports.skippedKeys();
         servedBackends =
                 all.stream()
@@ -105,23 +97,6 @@ final class LoadBalancers {
                 routedInEffect.add(service);
             }
         });
-    }
-
-    private HaproxyReport withoutClosedFailures(HaproxyReport report) {
-        Instant expiry = observed.now().minus(ServiceEvaluator.DISAPPEARANCE_TTL);
-        List<Backend> backends = new ArrayList<>();
-        for (Backend backend : report.services()) {
-            Instant last = backend.lastFailureAt();
-            if (last != null
-                    && (last.isBefore(expiry)
-                            || history.areFailuresDismissed(backend.displayName(), last))) {
-                closedBackends.add(backend.key());
-                backends.add(backend.withoutFailures());
-            } else {
-                backends.add(backend);
-            }
-        }
-        return report.withServices(backends);
     }
 
     private void add(KvPair pair, HaproxyReport report) {
@@ -240,9 +215,7 @@ final class LoadBalancers {
     List<String> backendKeys(String service) {
         return routesTo(service).stream()
                 .map(Route::backend)
-                .filter(each ->
-                        each.hasRequestRisk()
-                                || (isInUse(each) && !closedBackends.contains(each.key())))
+                .filter(each -> each.hasRequestRisk() || isInUse(each))
                 .map(Backend::key)
                 .distinct()
                 .toList();

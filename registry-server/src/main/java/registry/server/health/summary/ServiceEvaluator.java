@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -49,10 +48,7 @@ import registry.server.state.State;
  * </ol>
  */
 final class ServiceEvaluator {
-    /**
-     * The time for which past failed requests, or a service or HAProxy that has disappeared, are a
-     * problem.
-     */
+    /** The time for which a service or HAProxy that has disappeared is a problem. */
     static final Duration DISAPPEARANCE_TTL = Duration.ofDays(1);
 
     /**
@@ -190,6 +186,14 @@ final class ServiceEvaluator {
         return usable == null ? "start" : usable.id();
     }
 
+    /** Returns the backends with failed requests, ignoring outdated reports. */
+    private static List<LoadBalancers.Route> failing(List<LoadBalancers.Route> routes) {
+        return routes.stream()
+                .filter(route ->
+                        route.balancer().isServing() && route.backend().failedPercent() > 0)
+                .toList();
+    }
+
     /** Returns the backends that have no server for their clients. */
     private static List<LoadBalancers.Route> unavailable(List<LoadBalancers.Route> current) {
         return current.stream()
@@ -220,7 +224,7 @@ final class ServiceEvaluator {
 
     /**
      * Returns the symptoms of a service. Each backend has an outage of its own, so that one cannot
-     * hide another. It does not identify the load balancer, so a second one adds no symptom.
+     * hide another. It does not identify the load balancer, so a second one adds no outage.
      */
     private static List<Symptom> symptoms(
             String service,
@@ -230,26 +234,26 @@ final class ServiceEvaluator {
             List<LoadBalancers.Route> current) {
         String name = Keys.fold(service);
         List<Symptom> symptoms = new ArrayList<>();
-        List<LoadBalancers.Route> failing =
-                current.stream().filter(route -> route.backend().hasRequestOutage()).toList();
-        if (isOutage || !failing.isEmpty()) {
-            boolean isPast =
-                    !isOutage
-                            && failing.stream().allMatch(LoadBalancers.Route::hasOnlyPastFailures);
-            symptoms.add(
-                    Symptom.outage(Subject.SERVICE, name)
-                            .withTiming(isPast ? Timing.PAST : Timing.CONTINUOUS));
+        List<LoadBalancers.Route> failing = failing(current);
+        List<LoadBalancers.Route> down =
+                failing.stream().filter(route -> route.backend().hasRequestOutage()).toList();
+        if (isOutage || !down.isEmpty()) {
+            symptoms.add(Symptom.outage(Subject.SERVICE, name));
         }
-        Map<String, Timing> backends = new TreeMap<>();
-        failing.forEach(route -> backends.put(route.backend().key(), Timing.PAST));
         Stream.concat(
                         unavailable.stream().filter(route -> !route.backend().hasFailedOver()),
-                        failing.stream().filter(route -> !route.hasOnlyPastFailures()))
-                .forEach(route -> backends.put(route.backend().key(), Timing.CONTINUOUS));
-        backends.forEach((key, timing) ->
-                symptoms.add(new Symptom(Subject.SERVICE, name, key, true, timing)));
-        if (current.stream().anyMatch(route -> route.backend().hasRequestRisk())) {
-            symptoms.add(Symptom.risk(Subject.SERVICE, name, "requests"));
+                        down.stream())
+                .map(route -> route.backend().key())
+                .distinct()
+                .sorted()
+                .forEach(key ->
+                        symptoms.add(
+                                new Symptom(Subject.SERVICE, name, key, true, Timing.CONTINUOUS)));
+        for (LoadBalancers.Route route : failing) {
+            if (route.backend().hasRequestRisk()) {
+                String key = route.backend().key();
+                symptoms.add(Symptom.failedRequests(name, key, route.balancer().node()));
+            }
         }
         risks.forEach(part -> symptoms.add(Symptom.risk(Subject.SERVICE, name, part)));
         return symptoms;
@@ -318,8 +322,7 @@ final class ServiceEvaluator {
             List<LoadBalancers.Route> routes, List<LoadBalancers.Route> current) {
         List<LoadBalancers.Route> unavailable = unavailable(current);
         List<LoadBalancers.Route> failing =
-                current.stream()
-                        .filter(route -> route.backend().failedPercent() > 0)
+                failing(current).stream()
                         .sorted(
                                 Comparator.comparing((LoadBalancers.Route route) ->
                                                 route.backend().hasRequestOutage())
@@ -401,7 +404,8 @@ final class ServiceEvaluator {
                         .filter(route ->
                                 leftWithNode
                                         || !route.backend().published()
-                                        || route.backend().hasRequestOutage())
+                                        || (route.balancer().isServing()
+                                                && route.backend().hasRequestOutage()))
                         .toList();
         if (isClosed(key)
                 || hasExpired(key)

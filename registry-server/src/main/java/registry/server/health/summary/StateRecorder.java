@@ -9,21 +9,17 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.api.HaproxyReport.Backend;
 import registry.api.HealthChange;
 import registry.api.HealthChange.Code;
 import registry.api.HealthSummary;
-import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.Subject;
 import registry.api.KvPair;
 import registry.api.KvWrite;
-import registry.api.json.Json;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogOp.StateChange;
 import registry.server.catalog.HealthHistoryTable;
@@ -142,8 +138,7 @@ final class StateRecorder {
     }
 
     /**
-     * Ends a problem about something that has disappeared, or about past failed requests. May be
-     * called from any thread.
+     * Ends a problem about something that has disappeared. May be called from any thread.
      *
      * @throws ApiException if there is no such problem, or it cannot be dismissed
      */
@@ -157,12 +152,8 @@ final class StateRecorder {
                                         "No current problem has the ID \"" + id + "\""));
         if (!problem.dismissible()) {
             throw ApiException.badRequest(
-                    "Problem \"%s\" cannot be dismissed: it ends when its cause is fixed. Only a service, node or HAProxy that has disappeared, or requests that have stopped failing for 20 seconds, can be dismissed",
+                    "Problem \"%s\" cannot be dismissed: it ends when its cause is fixed. Only a service, node or HAProxy that has disappeared can be dismissed",
                     id);
-        }
-        if (problem.kind() == Kind.REQUESTS_FAILING || problem.kind() == Kind.HAPROXY_ERROR) {
-            dismissFailures(problem, evaluation, now);
-            return;
         }
         if (problem.subject() != Subject.HAPROXY) {
             propose(
@@ -180,41 +171,6 @@ final class StateRecorder {
                     .filter(each -> each.status() != LoadBalancer.Status.REPORTING)
                     .forEach(each -> delete(each.pair()));
         }
-    }
-
-    private void dismissFailures(Problem problem, HealthEvaluator evaluation, Instant now) {
-        boolean isLocal = problem.subject() == Subject.SERVICE;
-        Map<String, Instant> lastFailures = new TreeMap<>();
-        for (LoadBalancer balancer : evaluation.balancers().all()) {
-            for (Backend backend : balancer.report().services()) {
-                Instant last = backend.lastFailureAt();
-                if (last != null
-                        && backend.isLocal() == isLocal
-                        && problem.services().stream()
-                                .anyMatch(backend.service()::equalsIgnoreCase)) {
-                    lastFailures.merge(backend.displayName(), last, StateRecorder::latest);
-                }
-            }
-        }
-        List<StateChange> changes = new ArrayList<>();
-        lastFailures.forEach((name, last) -> {
-            ServiceEvaluator.Service service = evaluation.services().get(Keys.fold(name));
-            HealthSummary.State state = service == null ? HEALTHY : service.byChecks().state();
-            String reason = "dismissed the requests that failed until " + Json.format(last);
-            // The entry must cover the failures even if the load balancer's clock is ahead.
-            changes.add(
-                    new StateChange(
-                            name,
-                            state.jsonValue(),
-                            latest(last, now),
-                            reason,
-                            Code.FAILURES_DISMISSED));
-        });
-        propose(changes);
-    }
-
-    private static Instant latest(Instant a, Instant b) {
-        return a.isAfter(b) ? a : b;
     }
 
     private void propose(List<StateChange> changes) {

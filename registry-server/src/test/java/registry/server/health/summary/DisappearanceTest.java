@@ -51,7 +51,6 @@ class DisappearanceTest {
     private Duration elapsed = Duration.ZERO;
 
     private Duration renewalAge = Duration.ZERO;
-    private String session;
 
     @Test
     void serviceThatLeavesWithItsNodeIsDownUntilItReturns() {
@@ -179,53 +178,31 @@ class DisappearanceTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "service:web, null, 0",
-        "service:web, null, 3600",
-        "haproxy:lb:requests, '\"dc2\"', 0"
-    })
-    void pastFailuresStayDismissedUntilAnotherRequestFails(
-            String id, String datacenter, int clockSkewSeconds) {
+    @CsvSource({"service:web, null", "haproxy:lb:requests, '\"dc2\"'"})
+    void failedRequestsCannotBeDismissedAndCountOnlyWhileTheReportIsCurrent(
+            String id, String datacenter) {
         register("a", "web", "passing");
-        publishFailures(datacenter, null);
+        publishFailures(datacenter);
+        assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
         assertThatThrownBy(() -> dismiss(id)).hasMessageContaining("cannot be dismissed");
 
-        for (int round = 1; round <= 2; round++) {
-            Instant lastFailure = now().plusSeconds(clockSkewSeconds + round);
-            publishFailures(datacenter, lastFailure);
-            record();
-            assertThat(summary().problems()).map(Problem::id).containsExactly(id);
-            dismiss(id);
-            record();
-            assertThat(problems()).isEmpty();
-        }
+        renewalAge = Duration.ofSeconds(14);
+        elapsed = Duration.ofSeconds(11);
+        assertThat(summary().problems()).map(Problem::id).containsExactly("haproxy:lb");
+        assertThat(summary().problems().getFirst().symptoms()).noneMatch(Symptom::outage);
     }
 
-    @ParameterizedTest
-    @CsvSource({"23, 1", "25, 0"})
-    void pastFailuresExpireAfterADay(int hours, int problems) {
-        register("a", "web", "passing");
-        publishFailures("null", now().minus(Duration.ofHours(hours)));
-        assertThat(problems()).hasSize(problems);
-    }
-
-    private void publishFailures(String datacenter, Instant lastFailure) {
+    private void publishFailures(String datacenter) {
         setNode("lb", "passing");
-        if (session == null) {
-            session =
-                    test.createSession(
-                            new Session("", "", "lb", 0, "release", "", List.of(), null, 0, 0));
-        }
+        String session =
+                test.createSession(
+                        new Session("", "", "lb", 0, "release", "", List.of(), null, 0, 0));
         String report =
                 """
                 {"node":"lb","inSync":true,"services":[{"key":"web","service":"web","datacenter":%s,"up":1,
-                 "failedPercent":100,"failureImpact":"outage","lastFailureAt":%s}]}
+                 "failedPercent":100,"failureImpact":"outage"}]}
                 """
-                        .formatted(
-                                datacenter,
-                                lastFailure == null
-                                        ? null
-                                        : "\"" + Json.format(lastFailure) + "\"");
+                        .formatted(datacenter);
         test.kv(
                 new KvWrite(
                         KvWrite.Verb.LOCK,
@@ -388,14 +365,6 @@ class DisappearanceTest {
                                                     each.id(), evaluation, problems, now()));
                 }
             }
-            record();
-        }
-        // Dismiss failed requests of a service whose state changes afterward.
-        register("a", "web", "passing");
-        publishFailures("null", now());
-        dismiss("service:web");
-        for (String status : List.of("critical", "passing")) {
-            register("a", "web", status);
             record();
         }
         // Lose a load balancer together with its node.
