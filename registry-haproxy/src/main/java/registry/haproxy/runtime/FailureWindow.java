@@ -72,6 +72,7 @@ public final class FailureWindow {
     /** The buckets that have requests, newest first. */
     private final List<Bucket> buckets = new ArrayList<>();
 
+    private @Nullable String service;
     private Set<String> servers = Set.of();
 
     /** The servers that have been up without interruption since the last failure. */
@@ -265,6 +266,22 @@ public final class FailureWindow {
     /** Returns the value of {@link Backend#succeeding}. */
     public boolean isSucceeding() {
         return isSucceeding;
+    }
+
+    /**
+     * Forgets the requests if the backend has been pointed at another service.
+     *
+     * @param hasOldServers whether HAProxy still uses servers that the backend no longer selects.
+     *     Their failures are forgotten by the next call.
+     */
+    public void setService(String name, boolean hasOldServers) {
+        if (service != null && !service.equals(name)) {
+            buckets.clear();
+            impact = Impact.NONE;
+            percent = 0;
+            since = null;
+        }
+        service = service != null && hasOldServers ? service : name;
     }
 
     /** Attributes later requests to the servers that are up. */

@@ -247,6 +247,8 @@ public final class StatusBoard {
                         differences.add(
                                 new Difference(each.name(), "", SKIPPED, each.reason(), false)));
         FailureWindow requests = errorRates.of(service.key());
+        requests.setService(
+                service.service() + "@" + service.selector().datacenter(), !serving.isEmpty());
         requests.setServers(servers);
         int up = count(servers, UP);
         return new Backend(

@@ -201,6 +201,31 @@ class StatusBoardTest {
         assertThat(web().path("succeeding").asBoolean()).isEqualTo(succeeding);
     }
 
+    @Test
+    void failuresDoNotFollowABackendToAnotherService() throws IOException {
+        ControllerConfig green =
+                ConfigReader.parse(
+                        directory.resolve("in.yaml"),
+                        "data_dir: data\nservices: {web: {service: green, bind: ':80'}}");
+        List<Slot> oldServers = List.of(slot(1, 9, 0, 2, 6));
+        List<Slot> newServers = List.of(slot(1, 1, 0, 2, 6));
+        sampleCounters(0, "web,BACKEND,0,0,0");
+        sampleCounters(1, "web,BACKEND,50,50,50");
+        assertThat(failedPercent(config(1), oldServers)).isEqualTo(100);
+
+        assertThat(failedPercent(green, oldServers)).isZero();
+        // The old servers fail more requests before HAProxy has replaced them.
+        sampleCounters(2, "web,BACKEND,100,100,100");
+        assertThat(failedPercent(green, newServers)).isZero();
+
+        sampleCounters(3, "web,BACKEND,150,150,150");
+        assertThat(failedPercent(green, newServers)).isEqualTo(100);
+    }
+
+    private int failedPercent(ControllerConfig config, List<Slot> slots) {
+        return fullReport(config, 1, slots).services().getFirst().failedPercent();
+    }
+
     /** Each number is the increase per second of one error counter. */
     @ParameterizedTest
     @CsvSource({
