@@ -122,6 +122,23 @@ class IndexRulesTest {
         assertThat(TestServer.get(waiting).body()).isNotEqualTo(old.body());
     }
 
+    /** Writing a critical check ends its sessions, and writing a passing one makes it current. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"\"CheckID\":\"c-web\",\"ServiceID\":\"web\"", "\"CheckID\":\"serfHealth\""})
+    void newPortLeavesChecksOfFailedInstanceAlone(String check) {
+        test.register(
+                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Check\":{\"Status\":\"critical\","
+                        + check
+                        + "}}");
+        before = indexes();
+
+        test.register(
+                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Port\":9}}");
+
+        assertAdvanced("services", "web");
+    }
+
     @Test
     void removingInstanceAdvancesServiceAndCheckIndexes() {
         test.deregister("{\"Node\":\"n2\",\"ServiceID\":\"web\"}");
