@@ -254,7 +254,8 @@ public final class BlockingQueries implements AutoCloseable {
         try {
             while (true) {
                 // A wakeup removes the registration, so register again before checking the state.
-                boolean isTouched = watches.register(readPlan.watches(), parked);
+                boolean isTouched =
+                        watches.register(readPlan.watches(), parked) || watchesAcls(readPlan);
                 watches.register(PERMISSIONS, parked);
                 // Some reads share their index with data that they do not watch. An ACL write must
                 // not end the query because that data has changed.
@@ -285,9 +286,11 @@ public final class BlockingQueries implements AutoCloseable {
      * that is between two queries for a token thereby notices a change to the token's policies.
      */
     private static long aclIndex(ReadPlan readPlan, State state) {
-        return readPlan.watches().contains(TokenResolver.SCOPE)
-                ? state.index(TokenResolver.SCOPE)
-                : 0;
+        return watchesAcls(readPlan) ? state.index(TokenResolver.SCOPE) : 0;
+    }
+
+    private static boolean watchesAcls(ReadPlan readPlan) {
+        return readPlan.watches().contains(TokenResolver.SCOPE);
     }
 
     /**
