@@ -233,7 +233,9 @@ public final class Reconciler implements AutoCloseable {
                     .ifPresent(
                             version -> renderer = new ConfigRenderer(renderer.config(), version));
             boolean hasWaited = now - configuredAt >= FIRST_RESPONSE_TIMEOUT.toNanos();
-            var plan = new Plan(renderer, desired.views(watched), hasWaited, seen, reload, now);
+            var plan =
+                    new Planner(renderer, seen, reload)
+                            .plan(desired.views(watched), hasWaited, now);
             lastPlan = plan;
             isBusy = apply(plan, seen, connection.session(), problems, now);
         } catch (IOException e) {

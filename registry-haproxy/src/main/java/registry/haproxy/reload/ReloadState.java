@@ -28,8 +28,8 @@ import registry.haproxy.runtime.Worker;
  *
  * <p>A structure that is invalid or never takes effect is retried after 30 seconds. If HAProxy
  * fails to load a valid one, the running structure returns to disk, and reloads are retried with
- * exponential backoff. This class only chooses the structure of {@code haproxy.cfg}. {@code Plan}
- * fills it with the current servers in every state.
+ * exponential backoff. This class only chooses the structure of {@code haproxy.cfg}. {@code
+ * Planner} fills it with the current servers in every state.
  *
  * <p>Instances are immutable and perform no I/O. Each transition modifies a private copy.
  */

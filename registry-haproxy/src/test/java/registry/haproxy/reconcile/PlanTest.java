@@ -177,7 +177,7 @@ class PlanTest {
                                         null,
                                         false))
                         .toList();
-        var plan = new Plan(renderer, views, true, seen, state, now);
+        var plan = new Planner(renderer, seen, state).plan(views, true, now);
         state = plan.reload();
         previous = worker;
         queued = plan.files();

@@ -1,0 +1,326 @@
+package registry.haproxy.reconcile;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState.View;
+import registry.haproxy.catalog.ServerWeights;
+import registry.haproxy.catalog.ServerWeights.Health;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.reload.Observation;
+import registry.haproxy.reload.ReloadState;
+import registry.haproxy.render.CheckPolicy.Admission;
+import registry.haproxy.render.ConfigRenderer;
+import registry.haproxy.render.HeldSelectors;
+import registry.haproxy.render.RouteMaps;
+import registry.haproxy.render.SlotLayout;
+import registry.haproxy.render.Structure;
+import registry.haproxy.render.Structure.Backend;
+import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.Worker;
+
+/**
+ * The computation of one {@link Plan}. It performs no I/O and reads no clock. An instance of this
+ * class is used once.
+ *
+ * <ol>
+ *   <li>For each backend, plan the changes to its servers, which HAProxy applies without a reload.
+ *   <li>For each configured service, count the slots that its backend needs.
+ *   <li>Render the wanted {@link Structure} from the configuration and these counts.
+ *   <li>Unless a missing response postpones the reload, pass that structure to {@link ReloadState},
+ *       which reloads HAProxy if it runs a different one.
+ * </ol>
+ *
+ * <p>A new structure becomes the {@linkplain ReloadState#target target}, is then put {@linkplain
+ * ReloadState#onDisk on disk}, and is finally {@linkplain ReloadState#running running}. Between
+ * reloads, the three are equal. A change in the catalog needs a reload only if a backend runs out
+ * of slots.
+ */
+final class Planner {
+    private final ConfigRenderer renderer;
+    private final Observation seen;
+    private final ReloadState state;
+
+    /**
+     * The structure of the last known worker, or null if either is unknown. It is the running
+     * structure, except in the pass that first sees the worker of a reload.
+     */
+    private final @Nullable Structure loaded;
+
+    private final Map<String, View> views = new HashMap<>();
+    private final List<View> services = new ArrayList<>();
+    private final List<SlotPlan> slotPlans = new ArrayList<>();
+    private final List<SlotPlan> reservePlans = new ArrayList<>();
+    private final Map<String, Integer> slotCounts = new HashMap<>();
+    private final Map<String, Map<Integer, DesiredServer>> placements = new HashMap<>();
+    private final List<String> problems = new ArrayList<>();
+
+    /** The keys of the backends that have more instances than slots. */
+    private final Set<String> full = new HashSet<>();
+
+    private @Nullable String reloadReason;
+    private boolean isReloadPostponed;
+
+    /**
+     * Creates a planner.
+     *
+     * @param state the state of the reload after the previous pass
+     */
+    Planner(ConfigRenderer renderer, Observation seen, ReloadState state) {
+        this.renderer = renderer;
+        this.seen = seen;
+        this.state = state;
+        this.loaded = structureOf(seen.lastKnown(), state);
+    }
+
+    private static @Nullable Structure structureOf(@Nullable Worker worker, ReloadState state) {
+        return state.known()
+                .filter(each -> worker != null && each.version() == worker.version())
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * Computes the plan.
+     *
+     * @param desired the configured services, the removed ones that HAProxy still has, and the
+     *     {@link HeldSelectors}
+     * @param hasWaited whether the wait for the registry's first responses has timed out. Until
+     *     then, an unknown service postpones a reload, because its instances determine its slots.
+     */
+    Plan plan(List<View> desired, boolean hasWaited, long now) {
+        Set<String> configured = new HashSet<>();
+        renderer.config().services().forEach(service -> configured.add(service.key()));
+        desired.forEach(view -> views.put(view.service().key(), view));
+        for (View view : desired) {
+            if (configured.contains(view.service().key())) {
+                postponeReloadIfUnknown(view, hasWaited);
+                planConfigured(view);
+            } else {
+                planServers(viewIn(loaded, view), backend(state.running(), view));
+            }
+        }
+
+        Structure wanted = renderer.structure(slotCounts);
+        postponeReloadUntilListed(wanted);
+        ReloadState reload = state.next(isReloadPostponed ? null : wanted, seen, now);
+        desired.forEach(view -> placeForNextLoad(view, reload.onDisk()));
+        return new Plan(
+                seen,
+                services,
+                slotPlans,
+                reservePlans,
+                new SlotLayout(placements),
+                Objects.requireNonNullElse(reload.target(), wanted),
+                reload,
+                reloadReason,
+                problems);
+    }
+
+    private void planConfigured(View view) {
+        ServiceConfig service = view.service();
+        String key = service.key();
+        View followed = viewIn(loaded, view);
+        int slots = slots(key).size();
+        Backend backend = backend(state.running(), view);
+        if (backend == null) {
+            backend = renderer.backend(followed.service(), slots);
+        }
+        services.add(followed.withInstances(planServers(followed, backend)));
+
+        Backend planned = backend(state.target(), view);
+        int plannedSlots = planned == null ? 0 : planned.slots();
+        int instances = view.instances().size();
+        slotCounts.put(
+                key, SlotLayout.count(service, instances, plannedSlots, slots, full.contains(key)));
+    }
+
+    /**
+     * Plans the servers of a backend, both in HAProxy and in the file. Returns the instances that
+     * the backend should have, with their weights.
+     */
+    private List<DesiredServer> planServers(View view, @Nullable Backend backend) {
+        ServiceConfig service = view.service();
+        String key = service.key();
+        List<Slot> slots = slots(key);
+        var weights =
+                ServerWeights.assign(
+                        view.instances(), service.balancing().split(), Plan.health(slots));
+        Worker worker = seen.lastKnown();
+        if (!view.isKnown()) {
+            placements.put(key, inService(slots));
+        } else if (worker == null || backend == null || slots.isEmpty()) {
+            // HAProxy does not have the backend yet, so only the file lists its servers.
+            placements.put(key, SlotLayout.fill(Map.of(), weights.served()));
+        } else {
+            SlotPlan plan = planSlots(view, backend, worker, weights.served());
+            slotPlans.add(plan);
+            placements.put(key, listedServers(plan));
+            reservePlans.add(planReserve(service, backend, worker, weights.withheld()));
+            makeRoomForUnplaced(plan, backend, slots);
+        }
+        return weights.served();
+    }
+
+    private static SlotPlan planSlots(
+            View view, Backend backend, Worker worker, List<DesiredServer> instances) {
+        List<Slot> slots = worker.slots(view.service().key());
+        Predicate<Slot> isConnected = worker.connected()::contains;
+        List<Slot> usable =
+                backend.reusesSlots()
+                        ? slots
+                        : SlotPlan.withoutRetired(slots, instances, isConnected);
+        Admission admission = backend.check().admission();
+        return SlotPlan.of(
+                view.service(), admission, instances, view.expired(), usable, isConnected);
+    }
+
+    private static SlotPlan planReserve(
+            ServiceConfig service, Backend backend, Worker worker, List<DesiredServer> withheld) {
+        List<Slot> reserve =
+                worker.allServers().getOrDefault(service.key(), List.of()).stream()
+                        .filter(Slot::isReserve)
+                        .toList();
+        List<DesiredServer> standIn = withheld.stream().limit(1).toList();
+        Admission admission = backend.check().admission();
+        Admission checked = admission == Admission.IMMEDIATE ? admission : Admission.AFTER_CHECK;
+        return SlotPlan.of(
+                service, checked, standIn, Set.of(), reserve, worker.connected()::contains);
+    }
+
+    /**
+     * Returns the servers to list in the file. A new writer is left out. Otherwise, a reload could
+     * put it into service before {@link WriterHandover} has closed the connections to the old one.
+     */
+    private Map<Integer, DesiredServer> listedServers(SlotPlan plan) {
+        boolean hasNewWriter =
+                WriterHandover.isPending(plan)
+                        || (plan.service().balancing().singleWriter()
+                                && !plan.unplaced().isEmpty());
+        if (hasNewWriter && seen.worker() != null) {
+            return Map.of();
+        }
+        return SlotLayout.fill(plan.placed(), plan.unplaced());
+    }
+
+    /** Requests a reload or more slots if that is the only way to place all instances. */
+    private void makeRoomForUnplaced(SlotPlan plan, Backend backend, List<Slot> slots) {
+        if (plan.unplaced().isEmpty() || plan.isMakingRoom()) {
+            return;
+        }
+        String key = plan.service().key();
+        long needed = slots.stream().filter(Slot::isInService).count() + plan.unplaced().size();
+        if (!backend.reusesSlots() && needed <= slots.size()) {
+            reloadReason =
+                    key
+                            + ": no unused server slots remain; with \"http-reuse never\", "
+                            + "HAProxy older than 3.2 must reload to reassign a slot";
+            return;
+        }
+        if (slots.size() >= Structure.MAX_SLOTS) {
+            problems.add(
+                    "%s: no free server slots for %d instances; a backend can have at most %d slots"
+                            .formatted(key, plan.unplaced().size(), Structure.MAX_SLOTS));
+        }
+        full.add(key);
+    }
+
+    private void postponeReloadIfUnknown(View view, boolean hasWaited) {
+        // Instances that were saved before the user's configuration was loaded may be old.
+        boolean isKnown = seen.isTakeover() ? view.lastResponseAt() != null : view.isKnown();
+        if (isKnown) {
+            return;
+        }
+        if (!hasWaited) {
+            isReloadPostponed = true;
+        } else if (seen.isTakeover() || takesOverRequests(view)) {
+            postponeReload(
+                    view.service().key()
+                            + ": the reload is postponed until the query for this backend succeeds");
+        }
+    }
+
+    /** Returns whether an edit may give a backend requests for which other servers run now. */
+    private boolean takesOverRequests(View view) {
+        if (loaded == null || seen.worker() == null) {
+            return false;
+        }
+        ServiceConfig service = view.service();
+        Backend backend = loaded.backends().get(service.key());
+        if (backend != null) {
+            // The backend still has the servers of its old selector.
+            return views.containsKey(HeldSelectors.watchKey(loaded, service.key()))
+                    || (!backend.service().selector().equals(service.selector())
+                            && !loaded.routes().equals(RouteMaps.of(renderer.config())));
+        }
+        List<String> entryPoints = service.entryPoints();
+        return renderer.config().frontends().stream()
+                        .anyMatch(frontend -> service.key().equals(frontend.defaultService()))
+                || loaded.services().stream()
+                        .anyMatch(old -> !Collections.disjoint(old.entryPoints(), entryPoints));
+    }
+
+    /** Protects the routes of published services that the controller does not know yet. */
+    private void postponeReloadUntilListed(Structure wanted) {
+        if (!renderer.config().awaitsServiceList()) {
+            return;
+        }
+        if (seen.isTakeover()
+                || !state.known().map(Structure::routes).allMatch(wanted.routes()::containsAll)) {
+            postponeReload("the reload is postponed until an agent has listed the services");
+        }
+    }
+
+    private void postponeReload(String problem) {
+        isReloadPostponed = true;
+        problems.add(problem);
+    }
+
+    /** Lists other instances in the file if a reload will change the selector of a backend. */
+    private void placeForNextLoad(View view, @Nullable Structure onDisk) {
+        View next = viewIn(onDisk, view);
+        ServiceConfig service = next.service();
+        if (service.equals(viewIn(loaded, view).service())) {
+            return;
+        }
+        // A new writer enters service through WriterHandover, after the reload.
+        List<DesiredServer> instances =
+                service.balancing().singleWriter() ? List.of() : next.instances();
+        var weights =
+                ServerWeights.assign(instances, service.balancing().split(), _ -> Health.ABSENT);
+        placements.put(service.key(), SlotLayout.fill(Map.of(), weights.served()));
+    }
+
+    /** Returns the view that the backend of a service follows in a structure. */
+    private View viewIn(@Nullable Structure in, View view) {
+        String key = view.service().key();
+        View held = in == null ? null : views.get(HeldSelectors.watchKey(in, key));
+        return held == null ? view : held.withKey(key);
+    }
+
+    private List<Slot> slots(String key) {
+        Worker worker = seen.lastKnown();
+        return worker == null ? List.of() : worker.slots(key);
+    }
+
+    private static Map<Integer, DesiredServer> inService(List<Slot> slots) {
+        Map<Integer, DesiredServer> servers = new TreeMap<>();
+        slots.stream()
+                .filter(slot -> slot.isInService() && !slot.isUnused())
+                .forEach(slot -> servers.put(slot.id(), slot.toDesiredServer()));
+        return servers;
+    }
+
+    private static @Nullable Backend backend(@Nullable Structure structure, View view) {
+        return structure == null ? null : structure.backends().get(view.service().key());
+    }
+}
