@@ -263,8 +263,9 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Adds or replaces a service and its checks. Blocks until the change is durable and has been
-     * pushed to the catalog. A failed push is not reported to the caller; anti-entropy retries it.
+     * Adds or replaces a service and its checks. Blocks until the change is durable and a push to
+     * the catalog has been attempted. A failed or rejected push is not reported to the caller;
+     * anti-entropy retries it.
      *
      * @param replaceChecks whether to remove the service's checks that the definition does not list
      * @throws ApiException REFUSED if a tagged address is invalid, a script check is not allowed,
@@ -389,7 +390,7 @@ public final class LocalState implements AutoCloseable {
         return true;
     }
 
-    /** Lets the fsync run in parallel with the push. The caller's own fsync reports any failure. */
+    /** Lets the fsync run in parallel with the push. The caller's own fsync handles any failure. */
     private void startFsync(CompletionStage<Long> write) {
         var _ =
                 CompletableFuture.runAsync(
