@@ -18,6 +18,7 @@ import registry.api.KvPair;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
+import registry.common.task.Clock;
 import registry.server.acl.AclTables;
 import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogTable;
@@ -116,7 +117,8 @@ class RaftLogReplayerTest {
         assertThat(AclTables.tokens(state))
                 .extracting(AclToken::accessorId)
                 .containsExactly("id-kept", "id-narrowed");
-        var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
+        var resolver =
+                new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
         assertThat(resolver.resolve(state, "kept").allows(Permission.write(Resource.KEY, "a/1")))
                 .isTrue();
         var narrowed = resolver.resolve(state, "narrowed");

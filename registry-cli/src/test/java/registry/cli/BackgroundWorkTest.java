@@ -8,20 +8,25 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaCodeUnit;
+import com.tngtech.archunit.core.domain.JavaFieldAccess;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * Keeps background work on {@link Loop}, in this module and in all modules that it depends on. See
- * {@code docs/internals/concurrency.md}. The module registry-haproxy has its own rules.
+ * Keeps background work on {@link Loop} and time on {@link Clock}, in this module and in all
+ * modules that it depends on. See {@code docs/internals/concurrency.md}. The module
+ * registry-haproxy has its own rules.
  */
 @ArchTag("verify")
 @AnalyzeClasses(packages = "registry", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -32,7 +37,7 @@ class BackgroundWorkTest {
     private static final String STARTS_VIRTUAL_THREAD =
             "Thread\\.(ofVirtual|startVirtualThread)|Executors\\.newVirtual.*";
     private static final String USES_SYSTEM_TIME =
-            "System\\.(nanoTime|currentTimeMillis)|Instant\\.now|(InstantSource|Clock)\\.system.*"
+            "System\\.(nanoTime|currentTimeMillis)|(Instant|\\w+DateTime)\\.now|(InstantSource|Clock)\\.system.*"
                     + "|(Thread|TimeUnit)\\.sleep|LockSupport\\.parkNanos";
 
     private static final Set<String> PLATFORM_THREAD_OWNERS =
@@ -99,16 +104,114 @@ class BackgroundWorkTest {
                     "ServerStatusPoller",
                     "Transport");
 
-    /** The classes that use a {@link Clock} but also wait or measure time on their own threads. */
-    private static final Set<String> SYSTEM_TIME_USERS =
+    /** The classes that read the system clock or select it. Pass a {@link Clock} to a new class. */
+    private static final Set<String> SYSTEM_CLOCK_USERS =
             Set.of(
-                    "CheckSocket",
+                    // The clock itself
                     "Loop",
                     "SystemClock",
-                    "GossipEventLoop",
+                    // Classes that choose the clock for their components
+                    "Agent",
+                    "AgentLog",
+                    "ClusterComponents",
+                    "DnsCatalogCache",
+                    "ForwardingHandler",
                     "HealthWatch",
+                    "HeapMonitor",
+                    "HttpApi",
+                    "LockCommand",
+                    "Metrics",
+                    "WatchLoop",
+                    "WatchRunner",
+                    // Loops whose rules are in other classes, which receive the time
+                    "ClusterBinding",
+                    "ClusterDriver",
+                    "GossipEventLoop",
+                    "GossipMembership",
+                    "HostMonitor",
+                    "KeyringManager",
+                    "NoteStore",
+                    "StatsdReporter",
+                    "SystemdStatus",
+                    // RPC, whose deadlines are also those of its sockets
+                    "AuthenticatingServerSocket",
+                    "Connections",
+                    "PeerConnection",
+                    "RemoteDatacenterClient",
+                    "RemoteServer",
                     "RetryingServerClient",
-                    "Series");
+                    "RpcClient",
+                    "ServerRequest",
+                    "Transport",
+                    "WanDirectory",
+                    // Other deadlines of sockets, processes and blocked threads
+                    "BlockingQueries",
+                    "BodyReader",
+                    "CheckScheduler",
+                    "CheckSocket",
+                    "ClientQuota",
+                    "ConsulMigration",
+                    "DatabaseRecovery",
+                    "DnsServer",
+                    "HttpCheck",
+                    "HttpCheckClient",
+                    "HttpWatchHandler",
+                    "LocalStateWatcher",
+                    "RegistryClient",
+                    "RootHandler",
+                    "SnapshotEndpoint",
+                    "SystemdNotifier",
+                    "TcpDialer",
+                    "ThrottledBody",
+                    "UdpCheck",
+                    "UdpSockets",
+                    "WriteBehindBuffer",
+                    // Raft, which shares the system clock with JRaft
+                    "HardState",
+                    "JraftNode",
+                    "JraftStateMachine",
+                    "Proposal",
+                    "RaftTimers",
+                    "StateAge",
+                    // Metrics, and limits on CPU time, disk latency and log volume
+                    "AclDenials",
+                    "Dispatcher",
+                    "DnsQueryHandler",
+                    "FairEndPoint",
+                    "FairScheduler",
+                    "Filter",
+                    "Http2Backlog",
+                    "LogRateLimiter",
+                    "MeteredServerClient",
+                    "NodeStore",
+                    "RoundRobinQueue",
+                    "Series",
+                    // Certificates, which the JDK validates against the system clock
+                    "CertificateExpiryReporter",
+                    "ClientTls",
+                    "HttpsCertificates",
+                    "TlsFiles",
+                    "TransportTls",
+                    // Timestamps
+                    "AuthoritativeAnswers",
+                    "ConsulExport",
+                    "DataDirectory",
+                    "HostInfo",
+                    "LogStreamBuffer",
+                    "RaftLogReplayer",
+                    "RaftStorage",
+                    "RegistrationValidator",
+                    "RetryJoin",
+                    // Commands and the test cluster
+                    "AclCommands",
+                    "Deadline",
+                    "DebugCommand",
+                    "DropList",
+                    "HealthCommands",
+                    "LoggedProcess",
+                    "Progress",
+                    "SnapshotCommands",
+                    "TestClusterCommand");
 
     @ArchTest
     static final ArchRule onlyListedClassesStartPlatformThreads =
@@ -127,25 +230,61 @@ class BackgroundWorkTest {
                     .because("background work runs on a Loop");
 
     @ArchTest
-    static void backgroundTasksUseOnlyTheirClock(JavaClasses classes) {
-        Set<String> tasks =
-                classes.stream()
-                        .filter(type ->
-                                type.getDirectDependenciesFromSelf().stream()
-                                        .anyMatch(use -> isLoopOrClock(use.getTargetClass())))
-                        .map(BackgroundWorkTest::topLevelName)
+    static void exactlyTheListedClassesUseSystemClock(JavaClasses classes) {
+        Set<String> users =
+                systemClockAccesses(classes)
+                        .map(access -> topLevelName(access.getOriginOwner()))
                         .collect(Collectors.toSet());
-        assertThat(tasks).contains("LeaderLoop", "HostMonitor", "BackgroundWriter");
-        noClasses()
-                .that(describe("use Loop or Clock", type -> tasks.contains(topLevelName(type))))
-                .and(areNotIn(SYSTEM_TIME_USERS))
-                .should()
-                .accessTargetWhere(isJdkMember(USES_SYSTEM_TIME))
-                .check(classes);
+
+        assertThat(users).containsExactlyInAnyOrderElementsOf(SYSTEM_CLOCK_USERS);
     }
 
-    private static boolean isLoopOrClock(JavaClass type) {
-        return type.isEquivalentTo(Loop.class) || type.isEquivalentTo(Clock.class);
+    /** Such a class may select the system clock only to create an instance of itself. */
+    @ArchTest
+    static void classThatIsGivenClockUsesNoOtherOne(JavaClasses classes) {
+        Set<String> given =
+                classes.stream()
+                        .filter(type ->
+                                type.getConstructors().stream()
+                                        .anyMatch(BackgroundWorkTest::takesClock))
+                        .map(BackgroundWorkTest::topLevelName)
+                        .collect(Collectors.toSet());
+        assertThat(given).contains("AgentCache", "LeaderLoop", "LocalState");
+        // These two measure durations: a real wait for a thread, and a latency for a metric.
+        given.removeAll(Set.of("Loop", "Series"));
+
+        assertThat(
+                        systemClockAccesses(classes)
+                                .filter(access ->
+                                        given.contains(topLevelName(access.getOriginOwner())))
+                                .filter(access -> !isDefaultClock(access)))
+                .isEmpty();
+    }
+
+    private static Stream<JavaAccess<?>> systemClockAccesses(JavaClasses classes) {
+        Predicate<JavaAccess<?>> isSystemTime = isJdkMember(USES_SYSTEM_TIME);
+        return classes.stream()
+                .filter(type -> !type.isEquivalentTo(Clock.class))
+                .flatMap(type -> type.getAccessesFromSelf().stream())
+                .filter(isSystemTime.or(BackgroundWorkTest::isClockConstant));
+    }
+
+    private static boolean isClockConstant(JavaAccess<?> access) {
+        return access instanceof JavaFieldAccess
+                && access.getTargetOwner().isEquivalentTo(Clock.class);
+    }
+
+    private static boolean isDefaultClock(JavaAccess<?> access) {
+        JavaCodeUnit origin = access.getOrigin();
+        return isClockConstant(access)
+                && !takesClock(origin)
+                && origin.getConstructorCallsFromSelf().stream()
+                        .anyMatch(call -> call.getTargetOwner().equals(origin.getOwner()));
+    }
+
+    private static boolean takesClock(JavaCodeUnit code) {
+        return code.getRawParameterTypes().stream()
+                .anyMatch(type -> type.isEquivalentTo(Clock.class));
     }
 
     private static DescribedPredicate<JavaClass> areNotIn(Set<String> names) {

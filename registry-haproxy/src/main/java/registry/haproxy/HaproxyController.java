@@ -81,7 +81,7 @@ final class HaproxyController implements AutoCloseable {
         Path masterSocket = masterSocket(config, supervise);
         process =
                 supervise && masterSocket != null
-                        ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput)
+                        ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput, Clock.SYSTEM)
                         : null;
         board = new StatusBoard(dataDir);
         InetSocketAddress listen = config.listen();
@@ -89,7 +89,7 @@ final class HaproxyController implements AutoCloseable {
         DesiredState desired = DesiredState.of(config);
         RuntimeApi worker = WorkerApi.of(haproxy.installation().socket(), masterSocket);
         var probe = new HaproxyProbe(haproxy, worker, masterSocket, process);
-        catalogWatches = new CatalogWatches(desired, _ -> wakeReconciler());
+        catalogWatches = new CatalogWatches(desired, _ -> wakeReconciler(), Clock.SYSTEM);
         reconciler =
                 new Reconciler(
                         config,
@@ -104,7 +104,11 @@ final class HaproxyController implements AutoCloseable {
                 new ReportPublisher(dataDir, catalogWatches::clients, board::latest, Clock.SYSTEM);
         published =
                 new PublishedServices(
-                        config, desired, catalogWatches::clients, reconciler::updateConfig);
+                        config,
+                        desired,
+                        catalogWatches::clients,
+                        reconciler::updateConfig,
+                        Clock.SYSTEM);
         published.updateConfig(config);
         publishWatch = Thread.ofVirtual().name("published-services").unstarted(published);
     }

@@ -14,6 +14,7 @@ import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import java.util.regex.Pattern;
+import registry.common.task.Clock;
 
 /**
  * Dependency rules for the controller's packages. They enforce the layering of the packages, and
@@ -84,19 +85,29 @@ class ArchitectureTest {
                                     "Thread\\.(of\\w+|startVirtualThread|<init>)|Executors\\.new.*|(Timer|ForkJoinPool|\\w*ThreadPoolExecutor)\\.<init>"))
                     .because("background work runs on a Loop");
 
-    /**
-     * Only the watches wait on their own threads, and only the status pages read the system time.
-     */
+    /** Only the status pages read the system time. */
     @ArchTest
     static final ArchRule backgroundTasksUseOnlyTheirClock =
             noClasses()
                     .that()
-                    .haveNameNotMatching(
-                            ".*\\.(PublishedServices|ServiceWatch|StatusBoard|StatusServer)")
+                    .haveNameNotMatching(".*\\.(StatusBoard|StatusServer)")
                     .should()
                     .accessTargetWhere(
                             isJdkMember(
                                     "System\\.(nanoTime|currentTimeMillis)|Instant\\.now|(InstantSource|Clock)\\.system.*|(Thread|TimeUnit)\\.sleep|LockSupport\\.parkNanos"));
+
+    /** These classes create components, or start a thread. All others are given their clock. */
+    @ArchTest
+    static final ArchRule onlyListedClassesSelectSystemClock =
+            noClasses()
+                    .that()
+                    .haveNameNotMatching(
+                            ".*\\.(CatalogWatches|ConfigFile|DesiredState|HaproxyController|PublishedServices)")
+                    .should()
+                    .accessFieldWhere(
+                            describe(
+                                    "it is a system clock",
+                                    access -> access.getTargetOwner().isEquivalentTo(Clock.class)));
 
     @ArchTest
     static final ArchRule dependsOnlyOnPublicApi =

@@ -99,7 +99,7 @@ public final class Server implements ServerClient, AutoCloseable {
         this(
                 config,
                 config.acl().enabled()
-                        ? AclFeature.tokenResolver(config, members)
+                        ? AclFeature.tokenResolver(config, members, clock)
                         : TokenResolver.OFF,
                 consensus,
                 members,

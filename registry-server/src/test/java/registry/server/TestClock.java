@@ -32,6 +32,11 @@ public record TestClock(LongSupplier nanoTime, InstantSource wallClock) implemen
     }
 
     @Override
+    public void sleep(Duration delay) throws InterruptedException {
+        SYSTEM.sleep(delay);
+    }
+
+    @Override
     public void start(String name, Runnable task) {
         SYSTEM.start(name, task);
     }

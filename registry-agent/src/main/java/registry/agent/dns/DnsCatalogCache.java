@@ -32,6 +32,7 @@ import registry.api.json.Strings;
 import registry.common.limit.DecodingMemory;
 import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
+import registry.common.task.Clock;
 import registry.common.util.BoundedCache;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -129,7 +130,10 @@ final class DnsCatalogCache {
         this.mayBlock = mayBlock;
         this.isFailover = isFailover;
         isRemote = local != null;
-        remoteResponses = local == null ? new AgentCache() : new AgentCache(local.remoteResponses);
+        remoteResponses =
+                local == null
+                        ? new AgentCache(Clock.SYSTEM)
+                        : new AgentCache(local.remoteResponses);
         parsed = local == null ? new BoundedCache<>(MemoryBudget.AUXILIARY.bytes()) : local.parsed;
     }
 

@@ -36,6 +36,7 @@ import registry.common.limit.MemoryBudget;
 import registry.common.limit.WriteQuotas;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.task.Cancellation;
+import registry.common.task.Clock;
 import registry.common.tls.TlsFiles;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
@@ -85,7 +86,7 @@ public final class HttpApi implements AutoCloseable {
             Membership membership,
             AgentControl control,
             Metrics metrics) {
-        tokens = new AclCache(serverClient, control.tokens(), config, virtualThreads);
+        tokens = new AclCache(serverClient, control.tokens(), config, virtualThreads, Clock.SYSTEM);
         local.restrictAliases(tokens::allows);
         current = new AtomicReference<>(config);
         var table = RouteTable.builder();

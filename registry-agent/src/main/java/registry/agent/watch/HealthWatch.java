@@ -51,7 +51,6 @@ public final class HealthWatch {
     private final WatchHandler handler;
     private final BiConsumer<IOException, Duration> errorListener;
     private final Clock clock;
-    private final WatchLoop.Sleeper sleeper;
     private boolean hasPollFailed;
 
     /**
@@ -72,8 +71,7 @@ public final class HealthWatch {
                 definition.riskDelay().orElseThrow(),
                 handler,
                 errorListener,
-                Clock.SYSTEM,
-                Thread::sleep);
+                Clock.SYSTEM);
     }
 
     HealthWatch(
@@ -81,14 +79,12 @@ public final class HealthWatch {
             Duration riskDelay,
             WatchHandler handler,
             BiConsumer<IOException, Duration> errorListener,
-            Clock clock,
-            WatchLoop.Sleeper sleeper) {
+            Clock clock) {
         this.target = target;
         this.riskDelay = riskDelay;
         this.handler = handler;
         this.errorListener = errorListener;
         this.clock = clock;
-        this.sleeper = sleeper;
     }
 
     private static Target target(
@@ -151,7 +147,7 @@ public final class HealthWatch {
                             new IOException("failed to store state: " + e), POLL_INTERVAL);
                 }
             }
-            sleeper.sleep(POLL_INTERVAL);
+            clock.sleep(POLL_INTERVAL);
             summary = poll();
             now = clock.nanos();
         }

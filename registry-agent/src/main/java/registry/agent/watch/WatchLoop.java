@@ -7,6 +7,8 @@ import java.util.function.BiConsumer;
 import registry.agent.config.WatchDefinition;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
+import registry.common.task.Clock;
+import registry.common.task.QueryCursor;
 
 /**
  * A loop that repeats a blocking query and passes each changed result to a handler. Failed queries
@@ -30,12 +32,7 @@ public final class WatchLoop {
     private final WatchHandler handler;
     private final WatchState state;
     private final BiConsumer<IOException, Duration> errorListener;
-    private final Sleeper sleeper;
-
-    /** A replacement for {@link Thread#sleep(Duration)} that tests can control. */
-    interface Sleeper {
-        void sleep(Duration time) throws InterruptedException;
-    }
+    private final Clock clock;
 
     /**
      * Creates a watch that keeps its state only in memory.
@@ -57,7 +54,7 @@ public final class WatchLoop {
                 pastEvents
                         ? new WatchState.LastResult()
                         : WatchState.of(definition.type(), null, _ -> {});
-        this(definition, agent, handler, state, errorListener, Thread::sleep);
+        this(definition, agent, handler, state, errorListener, Clock.SYSTEM);
     }
 
     WatchLoop(
@@ -66,13 +63,13 @@ public final class WatchLoop {
             WatchHandler handler,
             WatchState state,
             BiConsumer<IOException, Duration> errorListener,
-            Sleeper sleeper) {
+            Clock clock) {
         this.plan = WatchPlan.of(definition);
         this.agent = agent;
         this.handler = handler;
         this.state = state;
         this.errorListener = errorListener;
-        this.sleeper = sleeper;
+        this.clock = clock;
     }
 
     /**
@@ -82,52 +79,35 @@ public final class WatchLoop {
      * @throws IOException if the handler fails
      */
     public void run() throws IOException, InterruptedException {
-        long index = 0;
-        int failures = 0;
+        var cursor = new QueryCursor(clock, Duration.ZERO, WatchLoop::retryDelay);
         while (true) {
             JsonNode result;
-            long previousIndex = index;
+            long index;
             try {
-                String target = plan.targetSince(previousIndex, WAIT_TIME);
+                String target = plan.targetSince(cursor.index(), WAIT_TIME);
                 Response response = agent.get(target, REQUEST_TIMEOUT);
                 result = plan.result(response);
                 index = indexOf(response);
-                failures = 0;
             } catch (IOException e) {
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
                 }
-                failures++;
-                index = 0;
-                Duration delay = retryDelay(failures);
+                Duration delay = cursor.onFailure();
                 errorListener.accept(e, delay);
-                sleeper.sleep(delay);
+                clock.sleep(delay);
                 continue;
             }
-            long current = index;
-            if (Long.compareUnsigned(current, previousIndex) < 0) {
-                // The index went backward, for example because the cluster was replaced or the
-                // tombstone of a key has expired. Reset it so that the next query does not block.
-                index = 0;
-            }
+            cursor.onResponse(index);
             JsonNode changes = state.takeChanges(result);
-            if (changes != null && !handler.handle(current, changes)) {
+            if (changes != null && !handler.handle(index, changes)) {
                 return;
             }
         }
     }
 
-    /**
-     * Returns the index of a response. An index of 0 becomes 1, because a query with index 0 would
-     * not block.
-     */
     private static long indexOf(Response response) throws IOException {
-        if (response.index().isEmpty()) {
-            throw new IOException("the response has no X-Consul-Index header");
-        }
-        long index = response.index().getAsLong();
-        // A negative index is valid, because the index of the event list uses all 64 bits.
-        return index == 0 ? 1 : index;
+        return response.index()
+                .orElseThrow(() -> new IOException("the response has no X-Consul-Index header"));
     }
 
     static Duration retryDelay(int failures) {

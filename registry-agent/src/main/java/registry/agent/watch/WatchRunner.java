@@ -20,6 +20,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.WatchDefinition;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.common.task.Clock;
 import registry.common.tls.ClientTls;
 
 /**
@@ -147,7 +148,7 @@ public final class WatchRunner implements AutoCloseable {
                             (index, result) -> handle(definition, handler, index, result),
                             WatchState.of(definition.type(), saved, save),
                             errorListener,
-                            Thread::sleep)
+                            Clock.SYSTEM)
                     .run();
         } catch (IOException e) {
             log.error(

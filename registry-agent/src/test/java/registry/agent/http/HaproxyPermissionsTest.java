@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.agent.SingleServer;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
+import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredServer;
@@ -62,7 +63,7 @@ class HaproxyPermissionsTest {
                     ConfigReader.parse(
                             dir.resolve("in.yaml"), text.formatted(api.http.port(), TOKEN));
             desired = new DesiredState(dir.resolve("last-good.json"), clock);
-            try (var watches = new CatalogWatches(desired, _ -> {})) {
+            try (var watches = new CatalogWatches(desired, _ -> {}, Clock.SYSTEM)) {
                 watches.watch(config);
                 changePermissions();
             }

@@ -8,7 +8,6 @@ import static registry.testsupport.Waits.awaitWakeUp;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -39,7 +38,6 @@ import registry.agent.config.TestConfigs;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
-import registry.common.acl.ResolvedToken;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -796,24 +794,6 @@ class RoutePermissionsTest {
                 awaitWakeUp()
                         .untilAsserted(() -> assertThat(self(agent, "unknown")).isEqualTo(403));
             }
-        }
-    }
-
-    @Test
-    void deniesExpiredTokenWhenServersAreUnreachable() throws IOException {
-        try (var agent = TestApi.start("{\"acl\": {\"enabled\": true}}")) {
-            var end = Instant.now().plusSeconds(2);
-            var rules = List.of("agent_prefix \"\" { policy = \"read\" }");
-            agent.servers.body =
-                    Json.write(new ResolvedToken("a", rules, DefaultPolicy.DENY, end.toString()));
-            int status = self(agent, "short");
-            // On a slow host, the token can expire before the first request completes.
-            if (Instant.now().isBefore(end)) {
-                assertThat(status).isEqualTo(200);
-            }
-            agent.servers.failure = ApiException.noLeader();
-            awaitWakeUp().untilAsserted(() -> assertThat(self(agent, "short")).isEqualTo(403));
-            assertThat(Instant.now()).isAfter(end);
         }
     }
 

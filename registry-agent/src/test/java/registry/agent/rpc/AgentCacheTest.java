@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AnyDatacenter;
 import registry.api.ApiException;
+import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.server.health.HealthEndpoint;
@@ -25,7 +27,8 @@ class AgentCacheTest {
     private static final ServerRequest WEB = ServerRequest.of(HealthEndpoint.SERVICE, "web");
 
     private final Site site = new Site();
-    private final AgentCache cache = new AgentCache();
+    private final VirtualClock clock = new VirtualClock();
+    private final AgentCache cache = new AgentCache(clock);
     private InetAddress client;
 
     private ApiResponse read(ServerRequest request) {
@@ -61,11 +64,12 @@ class AgentCacheTest {
         awaitWakeUp().until(() -> !read(WEB).queryMeta().leader());
         assertThat(read(WEB).queryMeta().filtered()).isTrue();
         assertThat(text()).isEqualTo("[b]");
-        awaitWakeUp().until(() -> read(WEB).lastContactMillis() > 0);
+        clock.advance(Duration.ofMillis(1));
+        assertThat(read(WEB).lastContactMillis()).isEqualTo(1);
         assertThatThrownBy(() -> read(WEB.withToken("other"))).hasMessage("away");
 
         site.setUnreachable(false);
-        awaitWakeUp().until(() -> text().equals("[c]"));
+        advanceUntil(() -> text().equals("[c]"));
         assertThat(read(WEB).queryMeta().leader()).isTrue();
     }
 
@@ -77,7 +81,8 @@ class AgentCacheTest {
                 site,
                 WEB,
                 first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
-        awaitWakeUp().until(() -> read(WEB).lastContactMillis() > 60_000);
+        clock.advance(Duration.ofMillis(1));
+        assertThat(read(WEB).lastContactMillis()).isEqualTo(60_001);
 
         cache.put(client, site, WEB, site.call(WEB));
 
@@ -106,6 +111,16 @@ class AgentCacheTest {
         cache.put(client, site, WEB, site.call(WEB));
 
         assertThat(read(WEB).index()).isEqualTo(index + 1);
+    }
+
+    /** Otherwise, each query with the lower index would return immediately. */
+    @Test
+    void evictsEntryWhenReadThatBypassedCacheHasLowerIndex() {
+        ApiResponse first = read(WEB);
+
+        cache.put(client, site, WEB, first.withIndex(first.index() - 1));
+
+        assertThat(cache.find(WEB)).isNull();
     }
 
     @ParameterizedTest
@@ -169,17 +184,15 @@ class AgentCacheTest {
     @Test
     void expiresEntryWithItsToken() {
         ServerRequest withShortLivedToken = WEB.withToken("short");
-        Instant expiration = Instant.now().plusSeconds(2);
+        Instant expiration = clock.now().plusSeconds(2);
         site.grant = "{\"ExpirationTime\": \"%s\"}".formatted(expiration);
         read(withShortLivedToken);
         awaitWakeUp().until(() -> site.pendingCount() == 1);
         site.setUnreachable(true);
-        ApiResponse cached = cache.find(withShortLivedToken);
-        // On a slow host, the token can expire before this lookup.
-        if (Instant.now().isBefore(expiration)) {
-            assertThat(cached).isNotNull();
-        }
-        awaitWakeUp().until(() -> cache.find(withShortLivedToken) == null);
+        clock.advance(Duration.ofSeconds(2));
+        assertThat(cache.find(withShortLivedToken)).isNotNull();
+        clock.advance(Duration.ofMillis(1));
+        assertThat(cache.find(withShortLivedToken)).isNull();
         assertThatThrownBy(() -> read(withShortLivedToken)).hasMessage("away");
     }
 
@@ -196,6 +209,15 @@ class AgentCacheTest {
 
         site.setUnreachable(false);
 
-        awaitWakeUp().until(() -> cache.find(withExpiredToken) == null);
+        advanceUntil(() -> cache.find(withExpiredToken) == null);
+    }
+
+    /** Lets the refresh thread's retry delays elapse until the condition holds. */
+    private void advanceUntil(Callable<Boolean> condition) {
+        awaitWakeUp()
+                .until(() -> {
+                    clock.advance(Duration.ofSeconds(1));
+                    return condition.call();
+                });
     }
 }

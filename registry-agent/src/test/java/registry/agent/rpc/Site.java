@@ -50,7 +50,7 @@ final class Site implements ServerClient {
         index++;
     }
 
-    /** Changes the result and ends the open queries, whatever the new index is. */
+    /** Changes the result and ends the open queries, even without a higher index. */
     synchronized void changePermissions(String visibleInstances, long newIndex) {
         instances = visibleInstances;
         index = newIndex;

@@ -104,7 +104,7 @@ class HealthWatchTest {
                     }
                     return deliveries.add(payload);
                 };
-        WatchLoop.Sleeper sleeper =
+        SleeplessClock.Sleeper sleeper =
                 delay -> {
                     clock.advance(delay);
                     if (clock.now().isAfter(end)) {
@@ -117,8 +117,7 @@ class HealthWatchTest {
                         Duration.ofMinutes(5),
                         handler,
                         (_, _) -> {},
-                        clock,
-                        sleeper);
+                        new SleeplessClock(clock, sleeper));
         assertThatThrownBy(() -> watch.run(saved, this::save))
                 .isInstanceOf(InterruptedException.class);
     }

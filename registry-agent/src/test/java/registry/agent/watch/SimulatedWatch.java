@@ -55,7 +55,7 @@ public final class SimulatedWatch {
                     receiver.accept(notification);
                     return true;
                 };
-        WatchLoop.Sleeper sleeper =
+        SleeplessClock.Sleeper sleeper =
                 delay -> {
                     clock.advance(isInventoryDelayed ? delay.minusSeconds(1) : delay);
                     isInventoryDelayed = false;
@@ -65,7 +65,12 @@ public final class SimulatedWatch {
                 };
         try {
             var target = new HealthWatch.Target("dc1", leader::summary, new SlowInventory());
-            new HealthWatch(target, Duration.ofMinutes(5), handler, (_, _) -> {}, clock, sleeper)
+            new HealthWatch(
+                            target,
+                            Duration.ofMinutes(5),
+                            handler,
+                            (_, _) -> {},
+                            new SleeplessClock(clock, sleeper))
                     .run(saved, state -> saved = state);
         } catch (InterruptedException stopped) {
             // The condition holds.

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.WatchDefinition;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.common.task.VirtualClock;
 import registry.common.tls.ClientTls;
 
 class WatchLoopTest {
@@ -63,7 +64,7 @@ class WatchLoopTest {
                         WatchState.of(
                                 watch(json).type(), saved.get("w"), seen -> saved.put("w", seen)),
                         (e, retry) -> {},
-                        delays::add);
+                        new SleeplessClock(new VirtualClock(), delays::add));
         thread =
                 Thread.ofVirtual()
                         .start(() -> {

@@ -44,7 +44,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
             // the end of a lock-delay does not wake blocking queries.
             onBusy.run();
             index = 0;
-            Thread.sleep(LOCK_DELAY_POLL_INTERVAL);
+            session.clock().sleep(LOCK_DELAY_POLL_INTERVAL);
         }
     }
 

@@ -20,6 +20,7 @@ import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.os.HostEnvironment;
+import registry.common.task.Clock;
 
 /**
  * The {@code registry lock} command, which runs a child process while holding a lock. The behavior
@@ -80,7 +81,8 @@ public final class LockCommand {
                                 .formatted(holders, prefix));
         printVerbose("Attempting lock acquisition");
         try (var shutdown = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
-                var session = LockSession.create(agent, name, retries, holders == 1)) {
+                var session =
+                        LockSession.create(agent, name, retries, holders == 1, Clock.SYSTEM)) {
             ClusterLock lock =
                     holders == 1
                             ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))

@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.api.KvPair;
 import registry.api.Session;
@@ -15,6 +14,8 @@ import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
+import registry.common.task.Clock;
+import registry.common.task.QueryCursor;
 
 /**
  * The session that holds a lock. A background thread renews the session until {@link #close} is
@@ -48,16 +49,18 @@ final class LockSession implements AutoCloseable {
     private final AgentConnection agent;
     private final String id;
     private final long retries;
+    private final Clock clock;
     private final Thread renewal;
     private volatile boolean ended;
 
     /**
-     * The {@link System#nanoTime} at which the last successful renewal was sent. Until the first
-     * renewal succeeds, this is the time at which the request to create the session was sent.
+     * The {@linkplain Clock#nanos time} at which the last successful renewal was sent. Until the
+     * first renewal succeeds, this is the time at which the request to create the session was sent.
      */
     private volatile long lastRenewalNanos;
 
-    LockSession(AgentConnection agent, String id, long retries, long startNanos) {
+    LockSession(AgentConnection agent, String id, long retries, Clock clock, long startNanos) {
+        this.clock = clock;
         this.lastRenewalNanos = startNanos;
         this.agent = agent;
         this.id = id;
@@ -76,8 +79,8 @@ final class LockSession implements AutoCloseable {
      *     running.
      */
     static LockSession create(
-            AgentConnection agent, String name, long retries, boolean isExclusive) {
-        long startNanos = System.nanoTime();
+            AgentConnection agent, String name, long retries, boolean isExclusive, Clock clock) {
+        long startNanos = clock.nanos();
         Map<String, Object> session =
                 new TreeMap<>(Map.of("Name", name, "TTL", TTL.toSeconds() + "s"));
         if (!isExclusive) {
@@ -88,7 +91,11 @@ final class LockSession implements AutoCloseable {
         String errorPrefix = "Lock acquisition failed: failed to create session";
         Response response = agent.putJson(errorPrefix, "/v1/session/create", session);
         String id = decode(response.body(), Session.class).id();
-        return new LockSession(agent, id, retries, startNanos);
+        return new LockSession(agent, id, retries, clock, startNanos);
+    }
+
+    Clock clock() {
+        return clock;
     }
 
     String id() {
@@ -105,9 +112,9 @@ final class LockSession implements AutoCloseable {
             long startNanos = lastRenewalNanos;
             boolean succeeded = true;
             while (!ended) {
-                Duration elapsed = Duration.ofNanos(System.nanoTime() - startNanos);
-                Thread.sleep(renewalDelay(succeeded, elapsed));
-                startNanos = System.nanoTime();
+                Duration elapsed = Duration.ofNanos(clock.nanos() - startNanos);
+                clock.sleep(renewalDelay(succeeded, elapsed));
+                startNanos = clock.nanos();
                 Response response = tryToSend("renew");
                 succeeded = response != null && response.status() == 200;
                 if (succeeded) {
@@ -137,11 +144,11 @@ final class LockSession implements AutoCloseable {
      */
     void awaitRenewalOverdue() throws InterruptedException {
         while (true) {
-            long remaining = RENEWAL_TIMEOUT.toNanos() - (System.nanoTime() - lastRenewalNanos);
+            long remaining = RENEWAL_TIMEOUT.toNanos() - (clock.nanos() - lastRenewalNanos);
             if (remaining <= 0) {
                 return;
             }
-            TimeUnit.NANOSECONDS.sleep(remaining);
+            clock.sleep(Duration.ofNanos(remaining));
         }
     }
 
@@ -199,21 +206,22 @@ final class LockSession implements AutoCloseable {
      * after the configured number of retries, because the state of the lock is then unknown.
      */
     void awaitLockLoss(LockProbe probe) throws InterruptedException {
-        long index = 0;
-        long remaining = retries;
-        while (index >= 0) {
+        var cursor = new QueryCursor(clock, Duration.ZERO, _ -> RETRY_DELAY);
+        while (true) {
             try {
-                index = probe.poll(index);
-                remaining = retries;
+                long index = probe.poll(cursor.index());
+                if (index < 0) {
+                    return;
+                }
+                cursor.onResponse(index);
             } catch (CommandException e) {
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
                 }
-                if (remaining-- <= 0) {
+                if (cursor.failures() >= retries) {
                     return;
                 }
-                index = 0;
-                Thread.sleep(RETRY_DELAY);
+                clock.sleep(cursor.onFailure());
             }
         }
     }

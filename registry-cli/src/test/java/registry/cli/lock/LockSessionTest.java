@@ -13,6 +13,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.cli.CommandLine;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.Terminal;
+import registry.common.task.VirtualClock;
 
 class LockSessionTest {
     /** Requests fail immediately, slowly, or when they time out. */
@@ -42,7 +43,8 @@ class LockSessionTest {
      */
     @Test
     void doesNotWaitWhenRenewalIsAlreadyOverdue() throws IOException {
-        long lastRenewalNanos = System.nanoTime() - LockSession.RENEWAL_TIMEOUT.toNanos();
+        var clock = new VirtualClock();
+        long lastRenewalNanos = clock.nanos() - LockSession.RENEWAL_TIMEOUT.toNanos();
         try (var line = new CommandLine()) {
             var environment = Map.of("CONSUL_HTTP_ADDR", line.address());
             var terminal =
@@ -54,7 +56,7 @@ class LockSessionTest {
                             false,
                             false);
             try (var agent = new AgentConnection(CommandLine.flags("lock"), terminal);
-                    var session = new LockSession(agent, "id", 0, lastRenewalNanos)) {
+                    var session = new LockSession(agent, "id", 0, clock, lastRenewalNanos)) {
                 // With the interrupt flag set, any attempt to sleep throws.
                 Thread.currentThread().interrupt();
                 try {

@@ -41,6 +41,9 @@ public interface Clock {
      */
     Timer after(Duration delay, Runnable task);
 
+    /** Blocks the calling thread for the delay. Returns immediately unless it is positive. */
+    void sleep(Duration delay) throws InterruptedException;
+
     /** Starts a task that may block, on a thread with the given name. */
     void start(String name, Runnable task);
 }

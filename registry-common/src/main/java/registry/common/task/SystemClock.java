@@ -67,6 +67,11 @@ final class SystemClock implements Clock {
     }
 
     @Override
+    public void sleep(Duration delay) throws InterruptedException {
+        Thread.sleep(delay.isPositive() ? delay : Duration.ZERO);
+    }
+
+    @Override
     public void start(String name, Runnable task) {
         threads.accept(name, task);
     }

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.PriorityQueue;
+import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +59,18 @@ public final class VirtualClock implements Clock {
         var task = new Task(nanos + delayNanos, nextSequence++, action);
         tasks.add(task);
         return () -> cancel(task);
+    }
+
+    /** Blocks until another thread has advanced the time by the delay. */
+    @Override
+    public void sleep(Duration delay) throws InterruptedException {
+        var elapsed = new CountDownLatch(delay.isPositive() ? 1 : 0);
+        Timer timer = after(delay, elapsed::countDown);
+        try {
+            elapsed.await();
+        } finally {
+            timer.cancel();
+        }
     }
 
     @Override

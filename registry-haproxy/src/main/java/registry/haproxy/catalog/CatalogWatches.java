@@ -12,6 +12,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
+import registry.common.task.Clock;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.Agents;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -23,6 +24,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  */
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;
+    private final Clock clock;
     private final Consumer<String> onChange;
 
     @GuardedBy("this")
@@ -53,7 +55,8 @@ public final class CatalogWatches implements AutoCloseable {
      * @param onChange called on a background thread with the key of each service whose instances
      *     have changed
      */
-    public CatalogWatches(DesiredState desired, Consumer<String> onChange) {
+    public CatalogWatches(DesiredState desired, Consumer<String> onChange, Clock clock) {
+        this.clock = clock;
         this.desired = desired;
         this.onChange = onChange;
     }
@@ -78,7 +81,12 @@ public final class CatalogWatches implements AutoCloseable {
             if (!watches.containsKey(service)) {
                 var watch =
                         new ServiceWatch(
-                                clients, service, config.agents().waitTime(), desired, onChange);
+                                clients,
+                                service,
+                                config.agents().waitTime(),
+                                desired,
+                                onChange,
+                                clock);
                 Thread thread = Thread.ofVirtual().name("watch-" + service.key()).start(watch);
                 watches.put(service, new RunningWatch(watch, thread));
             }
@@ -130,7 +138,12 @@ public final class CatalogWatches implements AutoCloseable {
         for (ServiceConfig service : config.services()) {
             try (var watch =
                     new ServiceWatch(
-                            clients, service, config.agents().waitTime(), desired, _ -> {})) {
+                            clients,
+                            service,
+                            config.agents().waitTime(),
+                            desired,
+                            _ -> {},
+                            Clock.SYSTEM)) {
                 watch.queryOnce();
             }
         }

@@ -44,6 +44,7 @@ final class HostResolver implements AutoCloseable {
                     Thread.ofPlatform().name("host-resolver").daemon().factory());
 
     private final ServiceConfig service;
+    private final Clock clock;
     private final Runnable onChange;
     private final Map<String, HostAddresses> addresses;
 
@@ -61,7 +62,12 @@ final class HostResolver implements AutoCloseable {
      * @param lastKnown addresses to use until a lookup succeeds
      * @param onChange called on a background thread after an address has changed
      */
-    HostResolver(ServiceConfig service, Map<String, HostAddresses> lastKnown, Runnable onChange) {
+    HostResolver(
+            ServiceConfig service,
+            Map<String, HostAddresses> lastKnown,
+            Runnable onChange,
+            Clock clock) {
+        this.clock = clock;
         this.service = service;
         this.addresses = new ConcurrentHashMap<>(lastKnown);
         this.onChange = onChange;
@@ -99,7 +105,7 @@ final class HostResolver implements AutoCloseable {
             var refresher =
                     new Loop(
                             "resolve-" + name,
-                            Clock.SYSTEM,
+                            clock,
                             _ -> {
                                 update(name);
                                 if (isFirst.getAndSet(false)) {

@@ -23,6 +23,8 @@ import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
+import registry.common.task.Clock;
+import registry.common.task.QueryCursor;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
@@ -33,6 +35,7 @@ import registry.haproxy.config.LogSanitizer;
  */
 final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ServiceWatch.class);
+    private static final Duration MIN_QUERY_INTERVAL = Duration.ofMillis(100);
     private static final Duration MIN_BACKOFF_DELAY = Duration.ofMillis(100);
     private static final Duration MAX_BACKOFF_DELAY = Duration.ofMillis(700);
     private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(1);
@@ -56,6 +59,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private final DesiredState desired;
     private final Consumer<String> onChange;
 
+    private final Clock clock;
+    private final QueryCursor cursor;
     private final HostResolver resolver;
 
     /**
@@ -66,8 +71,6 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private @Nullable Response lastResponse;
 
     private int agentIndex;
-    private long index;
-    private int failures;
     private boolean empty;
     private boolean isDenied;
     private List<SkippedInstance> skipped = List.of();
@@ -102,13 +105,17 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             ServiceConfig service,
             Duration wait,
             DesiredState desired,
-            Consumer<String> onChange) {
+            Consumer<String> onChange,
+            Clock clock) {
+        this.clock = clock;
+        this.cursor = new QueryCursor(clock, MIN_QUERY_INTERVAL, this::backoff);
         this.agents = agents;
         this.service = service;
         this.wait = wait;
         this.desired = desired;
         this.onChange = onChange;
-        this.resolver = new HostResolver(service, desired.resolved(service.key()), this::republish);
+        this.resolver =
+                new HostResolver(service, desired.resolved(service.key()), this::republish, clock);
     }
 
     /** Stops resolving host names. */
@@ -124,7 +131,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             while (!Thread.currentThread().isInterrupted()) {
                 RegistryClient client = agents.get(agentIndex);
                 try {
-                    updateIndex(query(client));
+                    clock.sleep(cursor.onResponse(query(client)));
                 } catch (IOException | RuntimeException | Error e) {
                     handleFailure(client, e.getMessage() == null ? e.toString() : e.getMessage());
                 }
@@ -180,9 +187,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private long query(RegistryClient client) throws IOException, InterruptedException {
         String path = CatalogWatches.path(service);
         String waitParameter = (path.contains("?") ? "&" : "?") + "wait=" + GoDuration.format(wait);
-        String target = path + waitParameter + "&index=" + Long.toUnsignedString(index);
+        String target = path + waitParameter + "&index=" + Long.toUnsignedString(cursor.index());
         Duration timeout =
-                index == 0
+                cursor.index() == 0
                         ? REQUEST_TIMEOUT
                         : wait.multipliedBy(17).dividedBy(16).plus(TIMEOUT_MARGIN);
         RegistryClient.Response response;
@@ -201,9 +208,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         long responseIndex = indexOf(response);
         apply(client, path, response, responseIndex);
         desired.recordSuccess(service);
-        if (failures > 0) {
+        if (cursor.failures() > 0) {
             log.info("service query recovered: service={} agent={}", service.key(), client.agent());
-            failures = 0;
         }
         return responseIndex;
     }
@@ -361,19 +367,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         }
     }
 
-    private void updateIndex(long responseIndex) throws InterruptedException {
-        if (Long.compareUnsigned(responseIndex, index) < 0) {
-            // The index went backward because the cluster was restored or replaced. Reset it to
-            // get a full response. Sleep to avoid a busy loop if the index keeps going backward.
-            index = 0;
-            sleepWithJitter(MIN_BACKOFF_DELAY);
-        } else {
-            index = responseIndex == 0 ? 1 : responseIndex;
-        }
-    }
-
     private void handleFailure(RegistryClient client, String reason) throws InterruptedException {
-        if (failures == 0) {
+        if (cursor.failures() == 0) {
             log.warn(
                     "service query failed, keeping last known instances: service={} "
                             + "agent={} error=\"{}\"",
@@ -382,24 +377,21 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                     LogSanitizer.of(reason));
         }
         desired.recordFailure(service, client.agent(), LogSanitizer.of(reason, MAX_ERROR_LENGTH));
-        // Reset the index. If the cluster was replaced during the outage, the old index may be too
-        // high, and the next query would block for the whole wait time.
-        index = 0;
-        failures++;
         agentIndex = (agentIndex + 1) % agents.size();
-        if (failures % agents.size() == 0) {
-            int round = Math.min(failures / agents.size(), 4);
-            Duration delay = MIN_BACKOFF_DELAY.multipliedBy(1L << (round - 1));
-            sleepWithJitter(delay.compareTo(MAX_BACKOFF_DELAY) > 0 ? MAX_BACKOFF_DELAY : delay);
-        }
+        clock.sleep(cursor.onFailure());
     }
 
     /**
-     * Sleeps for a random time between {@code maxDelay / 2} and {@code maxDelay}. The jitter keeps
-     * controllers that use the same agent from retrying simultaneously.
+     * Returns the delay after a failure, which is zero until every agent has been tried. The jitter
+     * keeps controllers that use the same agent from retrying simultaneously.
      */
-    private static void sleepWithJitter(Duration maxDelay) throws InterruptedException {
-        long millis = maxDelay.toMillis();
-        Thread.sleep(ThreadLocalRandom.current().nextLong(millis / 2, millis + 1));
+    private Duration backoff(int failures) {
+        if (failures % agents.size() != 0) {
+            return Duration.ZERO;
+        }
+        int round = Math.min(failures / agents.size(), 4);
+        long millis =
+                Math.min(MIN_BACKOFF_DELAY.toMillis() << (round - 1), MAX_BACKOFF_DELAY.toMillis());
+        return Duration.ofMillis(ThreadLocalRandom.current().nextLong(millis / 2, millis + 1));
     }
 }

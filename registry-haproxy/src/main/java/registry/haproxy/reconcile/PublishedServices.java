@@ -30,6 +30,7 @@ import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
 import registry.common.limit.DecodingMemory;
 import registry.common.task.Clock;
+import registry.common.task.QueryCursor;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.ControllerConfig;
@@ -79,6 +80,8 @@ public final class PublishedServices implements Runnable {
     }
 
     private final DesiredState desired;
+    private final Clock clock;
+    private final QueryCursor cursor;
     private final Supplier<List<RegistryClient>> agents;
     private final Consumer<ControllerConfig> onChange;
 
@@ -114,9 +117,7 @@ public final class PublishedServices implements Runnable {
     private ControllerConfig lastValidConfig;
 
     private int agentIndex;
-    private long index;
-    private boolean failing;
-    private long rateLimitDebtUntil = Clock.SYSTEM.nanos();
+    private long rateLimitDebtUntil;
 
     /**
      * Creates a watch. It initially publishes the services that the previous run saved, so that
@@ -129,7 +130,11 @@ public final class PublishedServices implements Runnable {
             ControllerConfig baseConfig,
             DesiredState desired,
             Supplier<List<RegistryClient>> agents,
-            Consumer<ControllerConfig> onChange) {
+            Consumer<ControllerConfig> onChange,
+            Clock clock) {
+        this.clock = clock;
+        cursor = new QueryCursor(clock, Duration.ZERO, _ -> Duration.ZERO);
+        rateLimitDebtUntil = clock.nanos();
         this.baseConfig = baseConfig;
         this.desired = desired;
         this.agents = agents;
@@ -158,7 +163,11 @@ public final class PublishedServices implements Runnable {
         List<RegistryClient> agents = CatalogWatches.clients(baseConfig);
         var published =
                 new PublishedServices(
-                        baseConfig, DesiredState.of(baseConfig), () -> agents, _ -> {});
+                        baseConfig,
+                        DesiredState.of(baseConfig),
+                        () -> agents,
+                        _ -> {},
+                        Clock.SYSTEM);
         for (int tries = 0; tries < agents.size(); tries++) {
             if (published.poll()) {
                 return published.served();
@@ -220,9 +229,9 @@ public final class PublishedServices implements Runnable {
         try {
             while (true) {
                 awaitPublishRules();
-                failing = !poll();
-                long wait = rateLimitDebtUntil - Clock.SYSTEM.nanos() - 20 * CHANGE_INTERVAL_NANOS;
-                Thread.sleep(Duration.ofNanos(Math.max(MIN_POLL_INTERVAL_NANOS, wait)));
+                poll();
+                long wait = rateLimitDebtUntil - clock.nanos() - 20 * CHANGE_INTERVAL_NANOS;
+                clock.sleep(Duration.ofNanos(Math.max(MIN_POLL_INTERVAL_NANOS, wait)));
             }
         } catch (InterruptedException e) {
             // The controller is stopping.
@@ -245,22 +254,21 @@ public final class PublishedServices implements Runnable {
             return true;
         }
         List<RegistryClient> all = agents.get();
+        RegistryClient agent = all.get(agentIndex % all.size());
         try {
-            String path = "/v1/catalog/services?wait=5s&index=" + index;
-            RegistryClient.Response response =
-                    all.get(agentIndex % all.size()).get(path, REQUEST_TIMEOUT);
-            index = response.index().orElse(0);
-            applyServiceList(
-                    oldestFirst(baseConfig, all.get(agentIndex % all.size()), decode(response)));
+            String path = "/v1/catalog/services?wait=5s&index=" + cursor.index();
+            RegistryClient.Response response = agent.get(path, REQUEST_TIMEOUT);
+            applyServiceList(oldestFirst(baseConfig, agent, decode(response)));
+            cursor.onResponse(response.index().orElse(0));
             return true;
         } catch (IOException | UncheckedIOException | ApiException e) {
-            if (!failing) {
+            if (cursor.failures() == 0) {
                 log.warn(
                         "failed to list services for the publish rules: agent={} error=\"{}\"",
-                        all.get(agentIndex % all.size()).agent(),
+                        agent.agent(),
                         LogSanitizer.of(String.valueOf(e.getMessage())));
             }
-            index = 0;
+            cursor.onFailure();
             agentIndex++;
             return false;
         }
@@ -357,7 +365,7 @@ public final class PublishedServices implements Runnable {
         }
         if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
             rateLimitDebtUntil =
-                    Math.max(rateLimitDebtUntil, Clock.SYSTEM.nanos()) + CHANGE_INTERVAL_NANOS;
+                    Math.max(rateLimitDebtUntil, clock.nanos()) + CHANGE_INTERVAL_NANOS;
             serve(validatedConfig());
         }
     }

@@ -36,7 +36,7 @@ final class SlotPlanner {
     // one command instead of four.
     private static final long LINGER_SECONDS = 2;
 
-    /** How the backend gets from its current servers to the desired ones. */
+    /** The transition from the current servers of the backend to the desired ones. */
     private enum Succession {
         /** A usable server stays, so the backend can wait for the others. */
         OVERLAPPING,

@@ -52,6 +52,7 @@ public final class HaproxyProcess implements AutoCloseable {
     private final Path masterSocket;
     private final MasterCli master;
     private final Redirect output;
+    private final Clock clock;
     private volatile @Nullable ProcessHandle handle;
     private volatile boolean closed;
 
@@ -59,10 +60,12 @@ public final class HaproxyProcess implements AutoCloseable {
     private boolean hasRun;
 
     @GuardedBy("this")
-    private long startedAt = Clock.SYSTEM.nanos() - MIN_RESTART_INTERVAL.toNanos();
+    private long startedAt;
 
-    public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output)
+    public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output, Clock clock)
             throws IOException {
+        this.clock = clock;
+        this.startedAt = clock.nanos() - MIN_RESTART_INTERVAL.toNanos();
         this.haproxy = haproxy;
         this.masterSocket = masterSocket;
         this.master = new MasterCli(new UnixRuntimeApi(masterSocket, MASTER_TIMEOUT)::sendOnce);
@@ -89,7 +92,7 @@ public final class HaproxyProcess implements AutoCloseable {
             handle = null;
             log.warn("HAProxy exited: pid={}", running.pid());
         }
-        if (Clock.SYSTEM.nanos() - startedAt < MIN_RESTART_INTERVAL.toNanos()) {
+        if (clock.nanos() - startedAt < MIN_RESTART_INTERVAL.toNanos()) {
             return;
         }
         Optional<ProcessHandle> found = findRunningMaster();
@@ -119,7 +122,7 @@ public final class HaproxyProcess implements AutoCloseable {
                         .redirectError(output)
                         .start();
         handle = process.toHandle();
-        startedAt = Clock.SYSTEM.nanos();
+        startedAt = clock.nanos();
         hasRun = true;
         log.info(
                 "started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());

@@ -136,7 +136,8 @@ class ServiceWatchTest {
         var client = new RegistryClient(agent, null);
         opened.add(client);
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
-        return new ServiceWatch(List.of(client), service, Duration.ofSeconds(30), desired, _ -> {});
+        return new ServiceWatch(
+                List.of(client), service, Duration.ofSeconds(30), desired, _ -> {}, Clock.SYSTEM);
     }
 
     private void startWatch(Duration wait, URI... agents) {
@@ -147,7 +148,7 @@ class ServiceWatchTest {
             opened.add(client);
         }
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
-        var watch = new ServiceWatch(clients, service, wait, desired, _ -> {});
+        var watch = new ServiceWatch(clients, service, wait, desired, _ -> {}, Clock.SYSTEM);
         thread = Thread.ofVirtual().start(watch);
     }
 
@@ -191,7 +192,8 @@ class ServiceWatchTest {
                                 service,
                                 Duration.ofSeconds(1),
                                 desired,
-                                _ -> {})) {
+                                _ -> {},
+                                Clock.SYSTEM)) {
             watch.queryOnce();
         }
 

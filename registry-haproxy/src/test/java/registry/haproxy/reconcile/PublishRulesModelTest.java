@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
@@ -141,7 +142,9 @@ final class PublishRulesModelTest {
     private void start(ControllerConfig config, Path cache) {
         served = config;
         desired = new DesiredState(cache, clock);
-        published = new PublishedServices(config, desired, List::of, next -> served = next);
+        published =
+                new PublishedServices(
+                        config, desired, List::of, next -> served = next, Clock.SYSTEM);
     }
 
     /** Delivers the responses of two rounds of blocking queries. */

@@ -62,7 +62,9 @@ class PublishedServicesTest {
     void setUp() {
         served = config("public");
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
-        published = new PublishedServices(served, desired, () -> agents, config -> served = config);
+        published =
+                new PublishedServices(
+                        served, desired, () -> agents, config -> served = config, Clock.SYSTEM);
     }
 
     private List<String> list(String... names) {
@@ -121,7 +123,9 @@ class PublishedServicesTest {
         StoredJson.write(file, new ConfigRenderer(served).structure(Map.of()));
         ControllerConfig edited = config("x, server_options: typo");
 
-        published = new PublishedServices(edited, desired, () -> agents, next -> served = next);
+        published =
+                new PublishedServices(
+                        edited, desired, () -> agents, next -> served = next, Clock.SYSTEM);
 
         assertThat(list(Map.of("shop", List.of("x")))).containsExactly("web:x:NAME.org:shop");
     }

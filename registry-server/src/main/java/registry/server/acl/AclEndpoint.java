@@ -28,6 +28,7 @@ import registry.common.acl.CompiledPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.identity.ServerStatus;
+import registry.common.task.Clock;
 import registry.common.util.Sha256;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
@@ -57,7 +58,8 @@ public record AclEndpoint(
         StateTokenResolver tokens,
         Path dataDir,
         Consensus consensus,
-        Supplier<@Nullable AclReplicator> replicator) {
+        Supplier<@Nullable AclReplicator> replicator,
+        Clock clock) {
     private static final Permission READ = Permission.read(Resource.ACL, "");
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
@@ -167,6 +169,10 @@ public record AclEndpoint(
     private static final Set<String> LEGACY_PATHS =
             Set.of("create", "update", "destroy", "info", "clone", "list", "rules");
 
+    private AclRequestParser parser() {
+        return new AclRequestParser(clock);
+    }
+
     private void requireEnabled() {
         if (!config.enabled()) {
             throw new ApiException(ApiException.Kind.ACL_DISABLED, "ACL support disabled");
@@ -225,23 +231,24 @@ public record AclEndpoint(
         };
     }
 
+    /** A method of {@link AclRequestParser} that parses one kind of write. */
+    private interface ParserMethod {
+        Supplier<AclOp<?>> parse(AclRequestParser parser, State state, ServerRequest request);
+    }
+
     /**
      * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter
      * normally forwards the request to the primary datacenter. It handles the request itself if the
      * object is a new local token, or was created or modified in that secondary datacenter.
-     *
-     * @param parser the {@link AclRequestParser} method that parses the request
      */
     private static ServerRoute<AclEndpoint> mutation(
-            String method,
-            String path,
-            TableDef<?> table,
-            BiFunction<State, ServerRequest, Supplier<AclOp<?>>> parser) {
+            String method, String path, TableDef<?> table, ParserMethod parserMethod) {
         return write(
                 method,
                 path,
                 (endpoint, state, caller, request) -> {
-                    Supplier<AclOp<?>> command = parser.apply(state, request);
+                    Supplier<AclOp<?>> command =
+                            parserMethod.parse(endpoint.parser(), state, request);
                     caller.require(WRITE);
                     AclReplicator primary = endpoint.replicator.get();
                     return primary == null || isLocal(state, table, request.name(), command)
@@ -274,7 +281,7 @@ public record AclEndpoint(
                             + activeReplicator.status().sourceDatacenter());
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
-        AclOp.Bootstrap op = AclRequestParser.bootstrap(request, resetFile);
+        AclOp.Bootstrap op = parser().bootstrap(request, resetFile);
         // Anyone can call this route without a token, so check the request before proposing it.
         // This keeps rejected requests out of the Raft log. Skip the check when retrying a
         // bootstrap that was already applied, because the retry must receive the stored result.
@@ -494,7 +501,8 @@ public record AclEndpoint(
                                 renderToken(
                                         request,
                                         state,
-                                        StateTokenResolver.authenticate(state, request.token()),
+                                        StateTokenResolver.authenticate(
+                                                state, request.token(), clock.now()),
                                         true)));
     }
 
@@ -545,7 +553,9 @@ public record AclEndpoint(
 
     private ReadPlan source(ServerRequest request) {
         String known = request.first("known");
-        return read(TokenResolver.SCOPE, (state, _) -> AclReplicationPayload.of(state, known));
+        return read(
+                TokenResolver.SCOPE,
+                (state, _) -> AclReplicationPayload.of(state, known, clock.now()));
     }
 
     /** Serves {@code /v1/acl/policies}, which omits the rules. */

@@ -9,6 +9,7 @@ import org.slf4j.LoggerFactory;
 import registry.api.AclPolicy;
 import registry.api.AclToken;
 import registry.common.identity.MembershipView;
+import registry.common.task.Clock;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.feature.CommandType;
@@ -74,10 +75,12 @@ public final class AclFeature implements Feature {
                                 new AclEndpoint(
                                         server.requestProposer(),
                                         server.config().acl(),
-                                        tokenResolver(server.config(), server.members()),
+                                        tokenResolver(
+                                                server.config(), server.members(), server.clock()),
                                         server.config().dataDir(),
                                         server.consensus(),
-                                        () -> replicator(server))));
+                                        () -> replicator(server),
+                                        server.clock())));
     }
 
     @Override
@@ -123,7 +126,8 @@ public final class AclFeature implements Feature {
      * and announces the token's digest in gossip. If gossip does not authenticate members, the node
      * tokens of other agents have only the permissions of the anonymous token.
      */
-    public static StateTokenResolver tokenResolver(ServerConfig config, MembershipView members) {
+    public static StateTokenResolver tokenResolver(
+            ServerConfig config, MembershipView members, Clock clock) {
         return new StateTokenResolver(
                 config.datacenter(),
                 config.acl().defaultPolicy(),
@@ -140,7 +144,8 @@ public final class AclFeature implements Feature {
                                                 peer.id(),
                                                 config.acl().trustsMembers()
                                                         || peer.name().equals(config.nodeName())))
-                                .toList());
+                                .toList(),
+                clock);
     }
 
     private static Replication replication(ServerContext server) {
@@ -156,7 +161,7 @@ public final class AclFeature implements Feature {
         Proposer proposer = server.internalProposer();
         String managementSecret = server.config().acl().initialManagement();
         if (!AclTables.isInitialized(store.current(), managementSecret)) {
-            proposer.propose(AclRequestParser.initialize(managementSecret));
+            proposer.propose(new AclRequestParser(server.clock()).initialize(managementSecret));
         }
         AclPolicy stored = store.current().get(AclTables.POLICIES, AclTables.READ_ONLY.id());
         AclPolicy readOnly = stored == null ? AclTables.READ_ONLY : AclTables.effective(stored);

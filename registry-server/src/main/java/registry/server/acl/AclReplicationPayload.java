@@ -38,7 +38,7 @@ record AclReplicationPayload(
             Set.of(AclTables.MANAGEMENT, AclTables.READ_ONLY.id());
 
     /** Creates the payload for a secondary whose last payload had {@code knownDigest}. */
-    static AclReplicationPayload of(State state, String knownDigest) {
+    static AclReplicationPayload of(State state, String knownDigest, Instant now) {
         List<AclPolicy> policies =
                 state.table(AclTables.POLICIES).rows().values().stream()
                         .filter(policy -> !BUILT_IN.contains(policy.id()))
@@ -54,8 +54,7 @@ record AclReplicationPayload(
         String cluster = AclTables.anonymous(state).createTime();
         return digest.equals(knownDigest)
                 ? new AclReplicationPayload(
-                        cluster, digest, Instant.now(), false, List.of(), List.of(), List.of())
-                : new AclReplicationPayload(
-                        cluster, digest, Instant.now(), true, policies, roles, tokens);
+                        cluster, digest, now, false, List.of(), List.of(), List.of())
+                : new AclReplicationPayload(cluster, digest, now, true, policies, roles, tokens);
     }
 }

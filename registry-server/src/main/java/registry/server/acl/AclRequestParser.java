@@ -26,6 +26,7 @@ import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.acl.Authorizer;
 import registry.common.acl.Rule;
+import registry.common.task.Clock;
 import registry.rpc.ServerRequest;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -51,7 +52,11 @@ public final class AclRequestParser {
             Pattern.compile("(?=.{1,128}$)[A-Za-z0-9\\-_]+/?[A-Za-z0-9\\-_]*");
     private static final Pattern ROLE_NAME = Pattern.compile("[A-Za-z0-9\\-_]{1,256}");
 
-    private AclRequestParser() {}
+    private final Clock clock;
+
+    public AclRequestParser(Clock clock) {
+        this.clock = clock;
+    }
 
     private static <T> T body(
             ServerRequest request, String kind, Function<RequestBodyDecoder, T> reader) {
@@ -80,10 +85,10 @@ public final class AclRequestParser {
     }
 
     /** Returns a new token with the global-management policy. */
-    private static AclToken newManagementToken(String secret, String description) {
+    private AclToken newManagementToken(String secret, String description) {
         var all = new AclGrants.Link(AclTables.MANAGEMENT, "");
         var grants = new AclGrants(List.of(all), List.of(), List.of(), List.of());
-        String now = Instant.now().toString();
+        String now = clock.now().toString();
         return AclTables.newToken(UUID.randomUUID().toString(), secret, description, grants, now);
     }
 
@@ -93,9 +98,9 @@ public final class AclRequestParser {
      *
      * @param secret the secret of the initial management token, or empty if none is configured
      */
-    public static AclOp<?> initialize(String secret) {
+    public AclOp<?> initialize(String secret) {
         return new AclOp.Initialize(
-                Instant.now().toString(),
+                clock.now().toString(),
                 secret.isEmpty() ? null : newManagementToken(secret, "Initial Management Token"));
     }
 
@@ -105,7 +110,7 @@ public final class AclRequestParser {
      * @param resetFile the file that an operator can create on the leader to allow another
      *     bootstrap
      */
-    static AclOp.Bootstrap bootstrap(ServerRequest request, Path resetFile) {
+    AclOp.Bootstrap bootstrap(ServerRequest request, Path resetFile) {
         String requestedSecret = body(request, "Bootstrap", body -> body.text("BootstrapSecret"));
         String secret = newId(requestedSecret, "SecretID");
         try {
@@ -146,7 +151,7 @@ public final class AclRequestParser {
                 });
     }
 
-    static Supplier<AclOp<?>> createToken(State state, ServerRequest request) {
+    Supplier<AclOp<?>> createToken(State state, ServerRequest request) {
         TokenRequest requested = token(request);
         if (!requested.authMethod().isEmpty()) {
             throw ApiException.rejected("AuthMethod field is disallowed outside of Login");
@@ -160,7 +165,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp<?>> updateToken(State state, ServerRequest request) {
+    Supplier<AclOp<?>> updateToken(State state, ServerRequest request) {
         var parsed = token(request);
         AclToken token = parsed.token();
         requireMatchingId(request, token.accessorId(), "Token Accessor");
@@ -177,7 +182,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp<?>> cloneToken(State state, ServerRequest request) {
+    Supplier<AclOp<?>> cloneToken(State state, ServerRequest request) {
         String description = token(request).token().description();
         return () -> copy(requireToken(state, request), description);
     }
@@ -194,7 +199,7 @@ public final class AclRequestParser {
         return Json.read(Json.write(AclObjects.toResponseJson(state, token)), AclToken.class);
     }
 
-    static Supplier<AclOp<?>> deleteToken(State state, ServerRequest request) {
+    Supplier<AclOp<?>> deleteToken(State state, ServerRequest request) {
         return () -> {
             String accessorId = Keys.fold(request.name());
             if (!Keys.isUuid(accessorId)) {
@@ -217,7 +222,7 @@ public final class AclRequestParser {
      * Returns the command that creates a token with the same grants and expiration time as {@code
      * source}.
      */
-    private static AclOp<?> copy(AclToken source, String description) {
+    private AclOp<?> copy(AclToken source, String description) {
         if (!source.authMethod().isEmpty()) {
             throw ApiException.rejected("Cannot clone a token created from an auth method");
         }
@@ -243,7 +248,7 @@ public final class AclRequestParser {
      *
      * @param lifetime the time until the token expires, or null if it never expires
      */
-    private static AclOp<?> create(AclToken requested, @Nullable Duration lifetime) {
+    private AclOp<?> create(AclToken requested, @Nullable Duration lifetime) {
         PolicyTemplates.check(requested.grants());
         if (!requested.accessorId().isEmpty()) {
             Keys.requireUuid(
@@ -252,7 +257,7 @@ public final class AclRequestParser {
         }
         String accessorId = newId(requested.accessorId(), "AccessorID");
         String secretId = newId(requested.secretId(), "SecretID");
-        Instant now = Instant.now();
+        Instant now = clock.now();
         String expires =
                 lifetime == null
                         ? ""
@@ -265,7 +270,7 @@ public final class AclRequestParser {
     }
 
     /** Returns the time from now until the token expires, or null if it never expires. */
-    private static @Nullable Duration lifetime(AclToken token, Duration ttl) {
+    private @Nullable Duration lifetime(AclToken token, Duration ttl) {
         if (token.expirationTime().isEmpty()) {
             return ttl.isZero() ? null : ttl;
         }
@@ -274,7 +279,7 @@ public final class AclRequestParser {
                     "Token Expiration TTL and Expiration Time cannot both be set");
         }
         try {
-            return Duration.between(Instant.now(), Instant.parse(token.expirationTime()));
+            return Duration.between(clock.now(), Instant.parse(token.expirationTime()));
         } catch (DateTimeParseException e) {
             throw ApiException.badRequest(
                     "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an "
@@ -310,7 +315,7 @@ public final class AclRequestParser {
         return requested;
     }
 
-    static Supplier<AclOp<?>> putPolicy(State state, ServerRequest request) {
+    Supplier<AclOp<?>> putPolicy(State state, ServerRequest request) {
         AclPolicy policy = body(request, "Policy", body -> body.record(AclPolicy.class));
         requireMatchingId(request, policy.id(), "Policy");
         return () -> {
@@ -333,7 +338,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp<?>> deletePolicy(State state, ServerRequest request) {
+    Supplier<AclOp<?>> deletePolicy(State state, ServerRequest request) {
         return () -> {
             String builtin = BUILTIN.get(request.name());
             if (builtin != null) {
@@ -344,7 +349,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp<?>> putRole(State state, ServerRequest request) {
+    Supplier<AclOp<?>> putRole(State state, ServerRequest request) {
         AclRole role = body(request, "Role", body -> body.record(AclRole.class));
         requireMatchingId(request, role.id(), "Role");
         return () -> {
@@ -356,7 +361,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp<?>> deleteRole(State state, ServerRequest request) {
+    Supplier<AclOp<?>> deleteRole(State state, ServerRequest request) {
         return () -> new AclOp.DeleteRole(request.name());
     }
 

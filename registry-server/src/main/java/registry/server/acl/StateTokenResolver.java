@@ -22,6 +22,7 @@ import registry.common.acl.PolicyParser;
 import registry.common.acl.ResolvedToken;
 import registry.common.identity.MembershipView;
 import registry.common.limit.MemoryBudget;
+import registry.common.task.Clock;
 import registry.common.util.BoundedCache;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.TokenResolver;
@@ -47,6 +48,7 @@ public final class StateTokenResolver implements TokenResolver {
     private final String datacenter;
     private final DefaultPolicy defaultPolicy;
     private final Function<String, List<Claim>> nodes;
+    private final Clock clock;
 
     /**
      * A cache of resolved tokens. It is valid only while the ACL index equals {@code index}.
@@ -83,7 +85,11 @@ public final class StateTokenResolver implements TokenResolver {
      *     members that announce that digest in gossip
      */
     public StateTokenResolver(
-            String datacenter, DefaultPolicy defaultPolicy, Function<String, List<Claim>> nodes) {
+            String datacenter,
+            DefaultPolicy defaultPolicy,
+            Function<String, List<Claim>> nodes,
+            Clock clock) {
+        this.clock = clock;
         this.nodes = nodes;
         this.datacenter = datacenter;
         this.defaultPolicy = defaultPolicy;
@@ -98,7 +104,7 @@ public final class StateTokenResolver implements TokenResolver {
             cache = current;
         }
         Caller caller = current.callers.get(secret);
-        if (caller == null || Instant.now().isAfter(caller.expiresAt)) {
+        if (caller == null || clock.now().isAfter(caller.expiresAt)) {
             AclToken token = token(state, secret);
             CompiledPolicy rules;
             try {
@@ -141,10 +147,9 @@ public final class StateTokenResolver implements TokenResolver {
      * the wall clock decides whether the token has expired. Cluster time, by which tokens are
      * deleted, stops during an outage and is set back by a restore.
      */
-    public static @Nullable AclToken authenticate(State state, String secret) {
+    public static @Nullable AclToken authenticate(State state, String secret, Instant now) {
         AclToken token = AclTables.bySecret(state, secret);
-        return token == null
-                        || Instant.now().isAfter(ResolvedToken.expiresAt(token.expirationTime()))
+        return token == null || now.isAfter(ResolvedToken.expiresAt(token.expirationTime()))
                 ? null
                 : token;
     }
@@ -172,7 +177,7 @@ public final class StateTokenResolver implements TokenResolver {
         if (secret.isEmpty()) {
             return AclTables.anonymous(state);
         }
-        AclToken token = authenticate(state, secret);
+        AclToken token = authenticate(state, secret, clock.now());
         if (token == null) {
             String digest = digest(secret);
             List<Claim> claims = nodes.apply(digest);

@@ -82,7 +82,8 @@ final class LoginHandler {
     }
 
     ApiResponse logout(State state, ServerRequest request) throws InterruptedException {
-        AclToken token = StateTokenResolver.authenticate(state, request.token());
+        AclToken token =
+                StateTokenResolver.authenticate(state, request.token(), server.clock().now());
         if (token == null) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
         }
@@ -102,7 +103,7 @@ final class LoginHandler {
         Identity identity = Identity.of(method.config(), jwt.claims());
         Bindings bindings =
                 Bindings.evaluate(state, server.config().datacenter(), method.name(), identity);
-        Instant now = Instant.now();
+        Instant now = server.clock().now();
         Duration ttl = Objects.requireNonNullElse(method.maxTokenTtl(), Duration.ZERO);
         var token =
                 new AclToken(

@@ -20,9 +20,13 @@ import registry.server.upgrade.FeatureLevelGate;
  * @param fsm provides the cluster time of the commands
  * @param clock provides the wall-clock time, with which commands timestamp health changes
  */
-public record LogProposer(Consensus consensus, Fsm fsm, Clock clock) implements Proposer {
-    private static final WriteTimeout TIMEOUT =
-            new WriteTimeout(Duration.ofSeconds(30), Clock.SYSTEM);
+public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeout timeout)
+        implements Proposer {
+    private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(30);
+
+    public LogProposer(Consensus consensus, Fsm fsm, Clock clock) {
+        this(consensus, fsm, clock, new WriteTimeout(WRITE_TIMEOUT, clock));
+    }
 
     @Override
     @SuppressWarnings("unchecked") // The state machine returns the result of the op.
@@ -67,9 +71,9 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock) implements 
         return consensus.propose(CommandCodec.encode(op, fsm.time(), clock.millis()));
     }
 
-    private static Object await(CompletableFuture<Object> applied) {
+    private Object await(CompletableFuture<Object> applied) {
         try {
-            Object result = TIMEOUT.await(applied);
+            Object result = timeout.await(applied);
             if (result instanceof ApiException rejection) {
                 throw rejection;
             }

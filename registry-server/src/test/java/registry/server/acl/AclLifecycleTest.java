@@ -24,6 +24,7 @@ import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
+import registry.common.task.Clock;
 import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
@@ -42,7 +43,7 @@ class AclLifecycleTest {
     @TempDir private Path dataDir;
     @AutoClose private TestServer test;
     private final StateTokenResolver resolver =
-            new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
+            new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
     private final Map<String, String> ids = new HashMap<>();
     private String secret;
 

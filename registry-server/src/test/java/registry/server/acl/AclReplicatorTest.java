@@ -414,10 +414,11 @@ final class AclReplicatorTest {
                                         true))
                         .map(op -> Fsm.after(base, base.index() + 1, 0, op))
                         .toList();
-        String known = AclReplicationPayload.of(histories.getFirst(), "").digest();
+        String known = AclReplicationPayload.of(histories.getFirst(), "", Instant.now()).digest();
 
-        assertThat(AclReplicationPayload.of(histories.getFirst(), known).complete()).isFalse();
-        assertThat(AclReplicationPayload.of(histories.getLast(), known).policies())
+        assertThat(AclReplicationPayload.of(histories.getFirst(), known, Instant.now()).complete())
+                .isFalse();
+        assertThat(AclReplicationPayload.of(histories.getLast(), known, Instant.now()).policies())
                 .extracting(AclPolicy::name)
                 .containsExactly("new");
     }

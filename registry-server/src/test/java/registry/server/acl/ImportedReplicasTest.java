@@ -2,6 +2,7 @@ package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -77,7 +78,7 @@ final class ImportedReplicasTest {
 
     /** Returns the remaining conflicts. */
     private List<String> replicate() {
-        var payload = AclReplicationPayload.of(primary, "");
+        var payload = AclReplicationPayload.of(primary, "", Instant.now());
         for (int commands = 0; ; commands++) {
             assertThat(commands).isLessThan(3);
             var difference = new ReplicatedAclTable.Difference(secondary, payload);

@@ -23,6 +23,7 @@ import registry.api.json.Json;
 import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
 import registry.common.identity.MembershipView;
+import registry.common.task.Clock;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.server.TestServer;
@@ -376,7 +377,8 @@ class NodeTokenBinderTest {
                 new StateTokenResolver(
                         "dc1",
                         DefaultPolicy.DENY,
-                        _ -> List.of(new StateTokenResolver.Claim("web", "", true)));
+                        _ -> List.of(new StateTokenResolver.Claim("web", "", true)),
+                        Clock.SYSTEM);
 
         assertThat(tokens.resolve(test.state(), "first").accessor()).isEqualTo("node web");
         assertThat(tokens.resolve(test.state(), "second").accessor())

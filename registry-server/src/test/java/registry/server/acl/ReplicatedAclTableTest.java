@@ -2,6 +2,7 @@ package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Instant;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
@@ -14,6 +15,7 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
+import registry.common.task.Clock;
 import registry.server.fsm.Fsm;
 import registry.server.state.Op;
 import registry.server.state.State;
@@ -80,7 +82,7 @@ final class ReplicatedAclTableTest {
             primary = after(primary, new AclOp.CreateToken(token, 0));
         }
 
-        var payload = AclReplicationPayload.of(primary, "");
+        var payload = AclReplicationPayload.of(primary, "", Instant.now());
         AclOp.Copy copy;
         while ((copy = new ReplicatedAclTable.Difference(secondary, payload).nextCommand())
                 != null) {
@@ -91,7 +93,8 @@ final class ReplicatedAclTableTest {
                         .isIn("ACL not found", permissions(primary, id));
             }
         }
-        assertThat(AclReplicationPayload.of(secondary, "").digest()).isEqualTo(payload.digest());
+        assertThat(AclReplicationPayload.of(secondary, "", Instant.now()).digest())
+                .isEqualTo(payload.digest());
     }
 
     @Test
@@ -122,7 +125,7 @@ final class ReplicatedAclTableTest {
     }
 
     private List<String> replicate() {
-        var payload = AclReplicationPayload.of(primary, "");
+        var payload = AclReplicationPayload.of(primary, "", Instant.now());
         AclOp.Copy copy = new ReplicatedAclTable.Difference(secondary, payload).nextCommand();
         if (copy != null) {
             secondary = after(secondary, copy);
@@ -139,7 +142,7 @@ final class ReplicatedAclTableTest {
     /** Returns the compiled rules of a token, or the error with which it is rejected. */
     private static Object permissions(State state, String secret) {
         try {
-            return new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of())
+            return new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM)
                     .resolve(state, secret)
                     .rules();
         } catch (ApiException e) {

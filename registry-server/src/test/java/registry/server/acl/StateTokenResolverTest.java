@@ -2,7 +2,6 @@ package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import java.lang.ref.WeakReference;
 import java.time.Duration;
@@ -19,17 +18,21 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
+import registry.common.task.VirtualClock;
 import registry.server.state.State;
 import registry.server.state.Tx;
 
 final class StateTokenResolverTest {
+    private final VirtualClock clock = new VirtualClock();
+
     @Test
     void untrustedAgentResolvesToAnonymousToken() {
         var tokens =
                 new StateTokenResolver(
                         "dc1",
                         DefaultPolicy.DENY,
-                        _ -> List.of(new StateTokenResolver.Claim("n1", "", false)));
+                        _ -> List.of(new StateTokenResolver.Claim("n1", "", false)),
+                        clock);
 
         assertThat(tokens.resolve(State.empty(), "announced").accessor())
                 .isEqualTo(Authorizer.ANONYMOUS);
@@ -51,36 +54,32 @@ final class StateTokenResolverTest {
     /** After an outage or a restore, the token has not yet expired in cluster time. */
     @Test
     void rejectsTokenThatHasExpiredOnlyOnTheWallClock() {
-        var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
-        State expired = withToken(Instant.now().minusSeconds(1));
+        var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), clock);
+        State expired = withToken(clock.now().minusSeconds(1));
 
         assertThatThrownBy(() -> tokens.resolve(expired, "secret"))
                 .hasMessage(ErrorTexts.ACL_NOT_FOUND);
         assertThatThrownBy(() -> tokens.grant(expired, "secret"))
                 .hasMessage(ErrorTexts.ACL_NOT_FOUND);
-        assertThat(tokens.resolve(withToken(Instant.now().plusSeconds(3600)), "secret").accessor())
+        assertThat(tokens.resolve(withToken(clock.now().plusSeconds(3600)), "secret").accessor())
                 .isEqualTo("accessor");
     }
 
     @Test
     void cachedTokenExpiresWithoutAChangeOfTheState() {
-        // Start over if the token has expired before it could be cached.
-        await().untilAsserted(() -> {
-            var tokens = new StateTokenResolver("dc1", DefaultPolicy.WARN, _ -> List.of());
-            Instant expiresAt = Instant.now().plusMillis(300);
-            State state = withToken(expiresAt);
-            assertThat(tokens.resolve(state, "secret").accessor()).isEqualTo("accessor");
+        var tokens = new StateTokenResolver("dc1", DefaultPolicy.WARN, _ -> List.of(), clock);
+        State state = withToken(clock.now().plusMillis(300));
+        assertThat(tokens.resolve(state, "secret").accessor()).isEqualTo("accessor");
 
-            await().until(() -> Instant.now().isAfter(expiresAt));
+        clock.advance(Duration.ofMillis(301));
 
-            assertThat(tokens.resolve(state, "secret").accessor())
-                    .isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
-        });
+        assertThat(tokens.resolve(state, "secret").accessor())
+                .isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
     }
 
     @Test
     void unrelatedChangeDoesNotCompileRulesAgain() {
-        var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of());
+        var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), clock);
         var identity = new AclGrants.NodeIdentity("unaffected", "dc1");
         var grants = new AclGrants(List.of(), List.of(), List.of(identity), List.of());
         var tx = new Tx(State.empty(), 1, 1);
@@ -106,11 +105,12 @@ final class StateTokenResolverTest {
         return tx.after();
     }
 
-    private static Authorizer agent(DefaultPolicy defaultPolicy) {
+    private Authorizer agent(DefaultPolicy defaultPolicy) {
         return new StateTokenResolver(
                         "dc1",
                         defaultPolicy,
-                        _ -> List.of(new StateTokenResolver.Claim("n1", "", true)))
+                        _ -> List.of(new StateTokenResolver.Claim("n1", "", true)),
+                        clock)
                 .resolve(State.empty(), "announced");
     }
 
@@ -134,7 +134,7 @@ final class StateTokenResolverTest {
         AclTables.put(tx, AclTables.newToken("accessor", "secret", "", grants, ""), 0);
 
         Authorizer caller =
-                new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of())
+                new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), clock)
                         .resolve(tx.after(), "secret");
 
         assertThat(caller.allows(Permission.read(Resource.KEYRING, "")))

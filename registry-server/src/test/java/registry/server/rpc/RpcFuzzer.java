@@ -12,6 +12,7 @@ import java.util.concurrent.Callable;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
+import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
 import registry.rpc.RemoteServer;
@@ -53,7 +54,7 @@ public final class RpcFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         new LogProposer(TEST.consensus, (Fsm) TEST.consensus.applier(), new VirtualClock())
-                .propose(AclRequestParser.initialize("root"));
+                .propose(new AclRequestParser(Clock.SYSTEM).initialize("root"));
         TEST.register(REGISTRATION);
         var snapshot = new ByteArrayOutputStream();
         TEST.consensus.applier().snapshot().writeTo(snapshot);

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
+import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.server.Corpus;
 import registry.server.TestServer;
@@ -40,7 +41,7 @@ public final class SnapshotFuzzer {
             var log =
                     new LogProposer(
                             test.consensus, (Fsm) test.consensus.applier(), new VirtualClock());
-            log.propose(AclRequestParser.initialize("secret"));
+            log.propose(new AclRequestParser(Clock.SYSTEM).initialize("secret"));
             var snapshot = new ByteArrayOutputStream();
             test.consensus.applier().snapshot().writeTo(snapshot);
             Corpus.add(snapshot.toByteArray());

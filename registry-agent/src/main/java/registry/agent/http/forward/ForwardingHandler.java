@@ -18,6 +18,7 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.rpc.AgentCache;
 import registry.api.compat.RequestBodyDecoder;
 import registry.common.net.IpAddresses;
+import registry.common.task.Clock;
 import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -51,7 +52,7 @@ final class ForwardingHandler {
 
     private final ServerClient serverClient;
     private final AgentConfig config;
-    private final AgentCache agentCache = new AgentCache();
+    private final AgentCache agentCache = new AgentCache(Clock.SYSTEM);
 
     ForwardingHandler(ServerClient serverClient, AgentConfig config) {
         this.serverClient = serverClient;

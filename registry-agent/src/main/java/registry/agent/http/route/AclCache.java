@@ -35,6 +35,8 @@ import registry.common.acl.ResolvedToken;
 import registry.common.acl.Resource;
 import registry.common.acl.Rule;
 import registry.common.limit.MemoryBudget;
+import registry.common.task.Clock;
+import registry.common.task.QueryCursor;
 import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
@@ -83,6 +85,7 @@ public final class AclCache {
     private final AgentTokens agentTokens;
     private final String downPolicy;
     private final Executor executor;
+    private final Clock clock;
     private final Authorizer recovery;
 
     /**
@@ -105,7 +108,9 @@ public final class AclCache {
             ServerClient serverClient,
             AgentTokens agentTokens,
             AgentConfig config,
-            Executor executor) {
+            Executor executor,
+            Clock clock) {
+        this.clock = clock;
         this.serverClient = serverClient;
         this.agentTokens = agentTokens;
         this.downPolicy = config.acl().downPolicy();
@@ -145,24 +150,29 @@ public final class AclCache {
      * anonymous token. They accept or deny that token only if ACLs are enabled.
      */
     private void trackAclStatus() {
-        long index = 0;
+        QueryCursor cursor = newCursor();
         try {
             while (true) {
                 try {
-                    index = read("", index).index();
+                    cursor.onResponse(read("", cursor.index()).index());
                     setEnabled(true);
                 } catch (ApiException e) {
                     boolean disabled = e.kind() == ApiException.Kind.ACL_DISABLED;
                     if (disabled || e.kind() == ApiException.Kind.FORBIDDEN) {
                         setEnabled(!disabled);
                     }
-                    index = 0;
-                    Thread.sleep(disabled ? ACL_STATUS_POLL_INTERVAL : RETRY_DELAY);
+                    Duration retryDelay = cursor.onFailure();
+                    clock.sleep(disabled ? ACL_STATUS_POLL_INTERVAL : retryDelay);
                 }
             }
         } catch (InterruptedException closed) {
             // The agent is shutting down.
         }
+    }
+
+    /** Returns a cursor without a rate limit, because a revocation must not be delayed. */
+    private QueryCursor newCursor() {
+        return new QueryCursor(clock, Duration.ZERO, _ -> RETRY_DELAY);
     }
 
     private void setEnabled(boolean newValue) {
@@ -335,7 +345,7 @@ public final class AclCache {
         private volatile Instant expiresAt = Instant.MAX;
 
         private volatile boolean serversUnreachable;
-        private volatile long lastUsedNanos = System.nanoTime();
+        private volatile long lastUsedNanos = clock.nanos();
 
         CachedToken(String secret) {
             this.secret = secret;
@@ -357,8 +367,8 @@ public final class AclCache {
         }
 
         @Nullable Authorizer currentAuthorizer() {
-            lastUsedNanos = System.nanoTime();
-            if (Instant.now().isAfter(expiresAt)) {
+            lastUsedNanos = clock.nanos();
+            if (clock.now().isAfter(expiresAt)) {
                 return null;
             }
             if (serversUnreachable) {
@@ -378,11 +388,11 @@ public final class AclCache {
          * or is dropped by {@link #handleRefreshFailure}.
          */
         private void refreshLoop() {
-            long index = 0;
+            QueryCursor cursor = newCursor();
             try {
-                while (System.nanoTime() - lastUsedNanos < IDLE_TIMEOUT_NANOS) {
+                while (clock.nanos() - lastUsedNanos < IDLE_TIMEOUT_NANOS) {
                     try {
-                        index = refresh(index);
+                        cursor.onResponse(refresh(cursor.index()));
                         firstResolution.complete(true);
                     } catch (ApiException e) {
                         if (!handleRefreshFailure(e)) {
@@ -392,11 +402,7 @@ public final class AclCache {
                             return;
                         }
                         firstResolution.complete(true);
-                        // Reset the index, so that the next query returns immediately. The servers
-                        // may have been restarted with a different default policy, and that change
-                        // would not wake a blocking query.
-                        index = 0;
-                        Thread.sleep(RETRY_DELAY);
+                        clock.sleep(cursor.onFailure());
                     }
                 }
             } catch (InterruptedException closed) {
