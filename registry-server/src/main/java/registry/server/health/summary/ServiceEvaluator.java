@@ -111,44 +111,19 @@ final class ServiceEvaluator {
         List<LoadBalancers.Route> current =
                 routes.stream().filter(LoadBalancers.Route::isInEffect).toList();
         Verdict byChecks = byChecks(checks, current);
-        Verdict byHaproxy = byChecks.state() == DOWN ? null : byHaproxy(routes, current);
-        Verdict verdict =
-                byHaproxy == null
-                                || (byHaproxy.kind() == null
-                                        && !byHaproxy.state().isWorseThan(byChecks.state()))
-                        ? byChecks
-                        : byHaproxy;
-        boolean isNew =
-                byChecks.state() == DOWN
-                        && isNew(
-                                checks.name(),
-                                checks.hasOnlyCriticalInstances()
-                                        && history.registration(checks.name()) != null);
-        // If all of its load balancers have stopped, their problems have the outage instead.
-        boolean isDown = byChecks.state() == DOWN || verdict.kind() == Kind.INSTANCES_UNREACHABLE;
-        Set<String> risks = new TreeSet<>(checks.failed());
-        if (isNew && !risks.isEmpty()) {
-            // A brief job can reuse its ID and stay new, because its state is never recorded.
-            if (isWithin(history.lastUsable(checks.name()), MAX_REDEPLOYMENT_GAP)) {
-                risks.clear();
-            }
-            risks.add(failureId(checks.name()));
+        Verdict verdict = withHaproxy(byChecks, routes, current);
+        boolean isDownByChecks = byChecks.state() == DOWN;
+        boolean isNew = isDownByChecks && hasNeverPassed(checks);
+
+        List<Symptom> symptoms;
+        if (isNew) {
+            symptoms = symptomsOfNewService(checks, current);
+        } else if (isDownByChecks) {
+            symptoms = symptomsOfFailedService(checks, current);
+        } else {
+            symptoms = symptomsOfUsableService(checks, verdict, current);
         }
-        // An unmonitored HAProxy is a risk of its own, and its servers may be long gone.
-        current.stream()
-                .filter(route -> route.balancer().isServing())
-                .flatMap(route -> route.backend().downServers().stream())
-                .filter(server -> !checks.unhealthy().contains(server))
-                .forEach(risks::add);
-        List<LoadBalancers.Route> unavailable =
-                isNew
-                        ? List.of()
-                        : byChecks.state() == DOWN
-                                ? affectedByOutage(checks, current)
-                                : unavailable(current);
-        List<Symptom> symptoms =
-                symptoms(checks.name(), isDown && !isNew, unavailable, risks, current);
-        if (byChecks.state() == DOWN && !checks.failed().isEmpty()) {
+        if (isDownByChecks && !checks.failed().isEmpty()) {
             failedAttempt(checks.name()).ifPresent(symptoms::add);
         }
         return new Service(
@@ -161,6 +136,73 @@ final class ServiceEvaluator {
                 "",
                 checks.unhealthy(),
                 symptoms);
+    }
+
+    /** Returns the verdict of the load balancers if it takes precedence over that of the checks. */
+    private static Verdict withHaproxy(
+            Verdict byChecks, List<LoadBalancers.Route> routes, List<LoadBalancers.Route> current) {
+        if (byChecks.state() == DOWN) {
+            return byChecks;
+        }
+        Verdict byHaproxy = byHaproxy(routes, current);
+        if (byHaproxy == null) {
+            return byChecks;
+        }
+        if (byHaproxy.kind() != null) {
+            return byHaproxy;
+        }
+        // The load balancers themselves have stopped or are not reporting.
+        return byHaproxy.state().isWorseThan(byChecks.state()) ? byHaproxy : byChecks;
+    }
+
+    private boolean hasNeverPassed(CheckEvaluator.Result checks) {
+        boolean mayBeNew =
+                checks.hasOnlyCriticalInstances() && history.registration(checks.name()) != null;
+        return isNew(checks.name(), mayBeNew);
+    }
+
+    /** A new service has no clients to lose, so its failed checks are a risk but no outage. */
+    private List<Symptom> symptomsOfNewService(
+            CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
+        String name = checks.name();
+        Set<String> failed = new TreeSet<>();
+        // A brief job can reuse its ID and stay new, because its state is never recorded.
+        if (!isWithin(history.lastUsable(name), MAX_REDEPLOYMENT_GAP)) {
+            failed.addAll(checks.failed());
+        }
+        if (!checks.failed().isEmpty()) {
+            failed.add(failureId(name));
+        }
+        return symptoms(name, false, List.of(), risks(failed, checks, current), current);
+    }
+
+    private static List<Symptom> symptomsOfFailedService(
+            CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
+        Set<String> risks = risks(checks.failed(), checks, current);
+        return symptoms(checks.name(), true, affectedByOutage(checks, current), risks, current);
+    }
+
+    private static List<Symptom> symptomsOfUsableService(
+            CheckEvaluator.Result checks, Verdict verdict, List<LoadBalancers.Route> current) {
+        // If all of its load balancers have stopped, their problems have the outage instead.
+        boolean isOutage = verdict.kind() == Kind.INSTANCES_UNREACHABLE;
+        Set<String> risks = risks(checks.failed(), checks, current);
+        return symptoms(checks.name(), isOutage, unavailable(current), risks, current);
+    }
+
+    /** Returns the given failures, and the servers that only HAProxy's checks find down. */
+    private static Set<String> risks(
+            Collection<String> failed,
+            CheckEvaluator.Result checks,
+            List<LoadBalancers.Route> current) {
+        Set<String> risks = new TreeSet<>(failed);
+        // An unmonitored HAProxy is a risk of its own, and its servers may be long gone.
+        current.stream()
+                .filter(route -> route.balancer().isServing())
+                .flatMap(route -> route.backend().downServers().stream())
+                .filter(server -> !checks.unhealthy().contains(server))
+                .forEach(risks::add);
+        return risks;
     }
 
     /**
