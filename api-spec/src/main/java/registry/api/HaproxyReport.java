@@ -114,6 +114,7 @@ public record HaproxyReport(
      * One backend of HAProxy.
      *
      * @param datacenter the datacenter of the service, or null for the local one
+     * @param awaitsReload whether HAProxy is running a configuration without this backend
      * @param backup the service or datacenter to which HAProxy has failed over, or null
      * @param error the error of the last catalog query, or null if it succeeded
      * @param queryFailingSince when the queries started to fail, or null unless they have been
@@ -139,6 +140,7 @@ public record HaproxyReport(
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> unresolvedHosts,
             boolean published,
             boolean routed,
+            boolean awaitsReload,
             @Nullable String backup,
             int failedPercent,
             Impact failureImpact,

@@ -111,6 +111,7 @@ public final class SimulatedController {
                                         view,
                                         slots.get(view.service().key()),
                                         ROUTES,
+                                        false,
                                         null,
                                         errorRates))
                         .toList());

@@ -131,6 +131,7 @@ public final class StatusBoard {
                             view,
                             slots,
                             awaitsReload ? List.of() : routes(config, service),
+                            awaitsReload,
                             last.failover().backup(),
                             errorRates));
         }
@@ -208,6 +209,7 @@ public final class StatusBoard {
             View view,
             List<Slot> slots,
             List<Route> routes,
+            boolean awaitsReload,
             @Nullable String backup,
             ErrorRateTracker errorRates) {
         ServiceConfig service = view.service();
@@ -249,7 +251,11 @@ public final class StatusBoard {
         FailureWindow requests = errorRates.of(service.key());
         requests.setService(
                 service.service() + "@" + service.selector().datacenter(), !serving.isEmpty());
-        requests.setServers(servers);
+        // While HAProxy is down, its servers are unknown. They must not count as replaced
+        // afterward.
+        if (!slots.isEmpty()) {
+            requests.setServers(servers);
+        }
         int up = count(servers, UP);
         return new Backend(
                 service.key(),
@@ -267,6 +273,7 @@ public final class StatusBoard {
                 List.copyOf(view.unresolved()),
                 service.key().contains(":"),
                 !routes.isEmpty(),
+                awaitsReload,
                 up == 0 ? backup : null,
                 requests.percent(),
                 requests.impact(),

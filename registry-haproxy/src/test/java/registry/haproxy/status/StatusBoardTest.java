@@ -98,7 +98,12 @@ class StatusBoardTest {
                 .withServices(
                         List.of(
                                 StatusBoard.of(
-                                        desired.view(web), slots, List.of(), null, errorRates)));
+                                        desired.view(web),
+                                        slots,
+                                        List.of(),
+                                        false,
+                                        null,
+                                        errorRates)));
     }
 
     @ParameterizedTest
@@ -199,6 +204,21 @@ class StatusBoardTest {
 
         assertThat(web().path("failureImpact").asText()).isEqualTo(impact);
         assertThat(web().path("succeeding").asBoolean()).isEqualTo(succeeding);
+    }
+
+    @Test
+    void serversThatReturnWithHaproxyDoNotCountAsReplaced() throws IOException {
+        List<Slot> slots = List.of(slot(1, 1, 0, 2, 6));
+        sampleCounters(0, "web,BACKEND,0,0,0");
+        report(config(1), 1, slots);
+        sampleCounters(1, "web,BACKEND,20,20,20");
+
+        report(config(1), 1, List.of());
+        report(config(1), 1, slots);
+        sampleCounters(60, "web,BACKEND,0,0,0");
+
+        JsonNode web = report(config(1), 1, slots).at("/services/0");
+        assertThat(web.path("failureImpact").asText()).isEqualTo("outage");
     }
 
     @Test
@@ -371,6 +391,7 @@ class StatusBoardTest {
                 errorRates);
 
         assertThat(board.latest().services().getFirst().routed()).isEqualTo(routed);
+        assertThat(board.latest().services().getFirst().awaitsReload()).isEqualTo(!routed);
     }
 
     @Test

@@ -80,6 +80,7 @@ final class LoadBalancers {
                 all.stream()
                         .filter(LoadBalancer::isServing)
                         .flatMap(each -> each.report().services().stream())
+                        .filter(backend -> !backend.awaitsReload())
                         .map(backend -> Keys.fold(backend.displayName()))
                         .collect(Collectors.toSet());
         all.stream().filter(this::isReplaced).forEach(each -> obsolete.add(each.pair()));

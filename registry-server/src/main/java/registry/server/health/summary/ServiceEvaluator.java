@@ -1,6 +1,5 @@
 package registry.server.health.summary;
 
-import static registry.api.HaproxyReport.ServerState.MISSING;
 import static registry.api.HealthSummary.State.DEGRADED;
 import static registry.api.HealthSummary.State.DOWN;
 import static registry.api.HealthSummary.State.HEALTHY;
@@ -421,9 +420,11 @@ final class ServiceEvaluator {
      */
     private static boolean isUnused(LoadBalancers.Route route, List<LoadBalancers.Route> current) {
         Backend backend = route.backend();
+        if (backend.awaitsReload()) {
+            return true;
+        }
         if (!backend.differences().isEmpty()) {
-            return !backend.routed()
-                    && backend.differences().stream().allMatch(each -> each.state() == MISSING);
+            return false;
         }
         boolean isServed =
                 current.stream()

@@ -298,6 +298,18 @@ class DisappearanceTest {
         assertThat(KvTable.list(test.state(), "registry-haproxy/lb1/")).hasSize(problems);
     }
 
+    @Test
+    void backendThatHaproxyHasNotLoadedDoesNotReplaceRetiredOne() {
+        register("a", "web", "passing");
+        publish("lb1", "\"stopped\":true,", false);
+        publishBackends("lb2", "", true, List.of("{\"service\":\"web\",\"awaitsReload\":true}"));
+
+        record();
+
+        assertThat(problems()).isNotEmpty();
+        assertThat(KvTable.list(test.state(), "registry-haproxy/lb1/")).hasSize(1);
+    }
+
     @ParameterizedTest
     @CsvSource({"dismiss", "expire"})
     void deletesReportOfStoppedHaproxyWhenProblemEnds(String ending) {
@@ -515,6 +527,11 @@ class DisappearanceTest {
     private void publish(String node, String fields, boolean isLocked, List<String> services) {
         List<String> backends =
                 services.stream().map("{\"service\":\"%s\",\"up\":1}"::formatted).toList();
+        publishBackends(node, fields, isLocked, backends);
+    }
+
+    private void publishBackends(
+            String node, String fields, boolean isLocked, List<String> backends) {
         setNode(node, "passing");
         String key = "registry-haproxy/" + node + "/x";
         String report =

@@ -380,17 +380,24 @@ class HealthEvaluatorTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"false, missing, DEGRADED", "true, missing, DOWN", "false, skipped, DOWN"})
+    @CsvSource({
+        "true, missing, DEGRADED",
+        "true, , DEGRADED",
+        "false, missing, DOWN",
+        "false, skipped, DOWN"
+    })
     void backendWithoutServersIsNoOutageUntilHaproxyHasLoadedIt(
-            boolean routed, String state, HealthSummary.State expected) {
+            boolean awaitsReload, String state, HealthSummary.State expected) {
         register("web@a=passing");
         problemAfterReport(
                 "\"serving\":true,\"problem\":\"cannot bind socket\",",
                 """
                 {"key":"web","service":"web","up":1,"routed":true},
-                {"key":"second","service":"web","routed":%s,"differences":[{"state":"%s"}]}
+                {"key":"second","service":"web","awaitsReload":%s,"differences":[%s]}
                 """
-                        .formatted(routed, state));
+                        .formatted(
+                                awaitsReload,
+                                state == null ? "" : "{\"state\":\"" + state + "\"}"));
 
         assertThat(summary().state()).isEqualTo(expected);
     }
