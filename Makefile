@@ -137,7 +137,7 @@ soak: test-programs build ## run the long randomized tests, the slowest scenario
 	@echo "SEED=$(SEED)"
 	@sh dev/install/earlier.sh target/earlier
 	@# The simulations run long enough for the C2 compiler to pay off.
-	@$(MVN) -pl registry-cli,registry-haproxy -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
+	@$(MVN) -pl registry-cli,scenario-tests -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
 	@$(if $(T),:,dev/bench/bench-site.py --short)
 	@$(if $(T),:,$(FUZZ))
@@ -221,4 +221,4 @@ kubernetes-test: ## test the Kubernetes manifests on a disposable cluster: TEST_
 	@dev/test/kubernetes-test.py '$(TEST_CONTEXT)' '$(TEST_IMAGE)' $(subst $(comma), ,$(T))
 
 clean: ## remove all build output
-	@rm -rf target $(addsuffix /target,$(MODULES) it-tests test-kit it-tests/interop it-tests/interop/java)
+	@rm -rf target $(addsuffix /target,$(MODULES) scenario-tests it-tests test-kit it-tests/interop it-tests/interop/java)

@@ -26,6 +26,7 @@
     <module>registry-agent</module>
     <module>registry-cli</module>
     <module>registry-haproxy</module>
+    <module>scenario-tests</module>
     <module>it-tests</module>
     <module>test-kit</module>
   </modules>

@@ -94,7 +94,7 @@
       <artifactId>archunit-junit6</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- The notification simulation and the tests of the HAProxy guides run the controller. -->
+    <!-- Only for HaproxyPermissionsTest. -->
     <dependency>
       <groupId>registry</groupId>
       <artifactId>registry-haproxy</artifactId>

@@ -64,6 +64,19 @@
             </manifest>
           </archive>
         </configuration>
+        <executions>
+          <!-- scenario-tests reuses the fixtures. -->
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <includes>
+                <include>registry/**</include>
+              </includes>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

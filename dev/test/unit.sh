@@ -22,8 +22,8 @@ if [ -z "$modules" ]; then
     echo "No test class matches \"$class\". Expected a class name such as KvEndpointTest." >&2
     exit 2
 fi
-# Compile only the named test class. In consul-data, compile all tests, because they use helpers from another module.
+# Compile only the named test class. Two modules use the test helpers of another one, so they need all classes.
 case $modules in
-*consul-data*) class='*' ;;
+*consul-data* | *scenario-tests*) class='*' ;;
 esac
 exec "$@" -Punit -pl "$modules" -am test -Dtest="$test" -Dunit.class="$class"

@@ -37,6 +37,7 @@ import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
 import registry.api.json.Json;
+import registry.common.task.SleeplessClock;
 import registry.common.task.VirtualClock;
 
 /**

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.WatchDefinition;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.common.task.SleeplessClock;
 import registry.common.task.VirtualClock;
 import registry.common.tls.ClientTls;
 

@@ -1,12 +1,15 @@
-package registry.agent.watch;
+package registry.common.task;
 
 import java.time.Duration;
 import java.time.Instant;
-import registry.common.task.Clock;
 
-/** A clock that calls the test instead of sleeping, so that a blocking loop runs without pauses. */
-record SleeplessClock(Clock clock, Sleeper sleeper) implements Clock {
-    interface Sleeper {
+/**
+ * A clock for tests that calls a function instead of sleeping, so that a blocking loop runs without
+ * pauses.
+ */
+public record SleeplessClock(Clock clock, Sleeper sleeper) implements Clock {
+    /** The action that replaces a sleep, such as advancing a {@link VirtualClock}. */
+    public interface Sleeper {
         void sleep(Duration delay) throws InterruptedException;
     }
 

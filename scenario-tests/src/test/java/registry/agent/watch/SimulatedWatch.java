@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 import registry.agent.notification.Inventory;
 import registry.api.HaproxyReport;
 import registry.api.HealthSummary.ServiceState;
+import registry.common.task.SleeplessClock;
 import registry.common.task.VirtualClock;
 import registry.server.health.summary.SimulatedLeader;
 

@@ -1,1 +1,0 @@
-../../../../../../registry-haproxy/src/test/java/registry/haproxy/RealHaproxy.java
