@@ -297,21 +297,28 @@ final class UiIT {
     @ParameterizedTest
     @CsvSource({
         "#/nodes/n1, enable maintenance, registry maint -enable",
-        "#/nodes/n1, run check, /v1/agent/check/run/port",
         "#/services/steady/n1/steady, enable maintenance, registry maint -enable -service="
     })
-    void onlyShowsCommandsForTheAgentThatServesThePage(String page, String action, String command)
-            throws Exception {
+    void onlyShowsCommandsForTheAgentThatServesThePage(String page, String action, String command) {
+        assertShowsCommand(page, action, command);
+    }
+
+    private static void assertShowsCommand(String page, String action, String command) {
+        open(page);
+        browser.click("main button", "Show command to " + action);
+        browser.awaitText("dialog", "Run this command on n1");
+        browser.awaitText("dialog code", command);
+        browser.awaitTexts("dialog .actions button", "Close");
+        browser.click("dialog button", "Close");
+    }
+
+    @Test
+    void onlyShowsCommandToRunCheck() throws Exception {
         agent.put(
                 "/v1/agent/check/register",
                 "{\"Name\": \"port\", \"TCP\": \"127.0.0.1:1\", \"Interval\": \"1h\"}");
         try {
-            open(page);
-            browser.click("main button", "Show command to " + action);
-            browser.awaitText("dialog", "Run this command on n1");
-            browser.awaitText("dialog code", command);
-            browser.awaitTexts("dialog .actions button", "Close");
-            browser.click("dialog button", "Close");
+            assertShowsCommand("#/nodes/n1", "run check", "/v1/agent/check/run/port");
         } finally {
             agent.put("/v1/agent/check/deregister/port", "");
         }
