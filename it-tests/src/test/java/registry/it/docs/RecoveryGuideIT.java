@@ -231,7 +231,14 @@ final class RecoveryGuideIT {
             isolated.copyDataFrom(first);
             first.resume();
             site.cluster.restart(majority);
-            GuideSite.awaitVoters(first, 3);
+            // The leader lists a voter before the promotion is committed, but logs it afterward.
+            for (Node server : majority) {
+                eventually()
+                        .untilAsserted(() ->
+                                assertThat(first.agent().log())
+                                        .containsPattern(
+                                                "change=AddVoter\\S+ node=" + server.name()));
+            }
             first.kill();
             write(majority.getFirst(), "kept");
             majority.forEach(Node::pause);
