@@ -137,7 +137,8 @@ soak: test-programs build ## run the long randomized tests, the slowest scenario
 	@sh dev/install/earlier.sh target/earlier
 	@# The simulations run long enough for the C2 compiler to pay off.
 	@$(MVN) -pl registry-cli,scenario-tests -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
-	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
+	@# One class runs at a time, because the load of one would make another miss its deadlines.
+	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) -Dit.forks=1 $(SOAK) $(IT)
 	@$(if $(T),:,dev/bench/bench-site.py --short)
 	@$(if $(T),:,$(FUZZ))
 

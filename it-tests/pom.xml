@@ -11,6 +11,11 @@
   <artifactId>it-tests</artifactId>
   <description>Black-box tests of the packaged launcher: real processes, real ports</description>
 
+  <properties>
+    <!-- The tests spend much of their time waiting, so two classes run concurrently. -->
+    <it.forks>2</it.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>registry</groupId>
@@ -110,8 +115,7 @@
         <configuration>
           <!-- The tests print measurements, which belong in the build output. -->
           <redirectTestOutputToFile>false</redirectTestOutputToFile>
-          <!-- The tests spend much of their time waiting, so two classes run concurrently. -->
-          <forkCount>2</forkCount>
+          <forkCount>${it.forks}</forkCount>
           <reuseForks>true</reuseForks>
           <runOrder>alphabetical</runOrder>
         </configuration>
