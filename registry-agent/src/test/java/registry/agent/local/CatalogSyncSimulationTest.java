@@ -57,6 +57,8 @@ class CatalogSyncSimulationTest {
         run(0, 200, false);
         run(2202, 1, false);
         run(3763, 1, false);
+        run(20_263_361, 1, false);
+        run(20_265_105, 1, false);
         run(246_593_352, 1, false);
     }
 
@@ -114,6 +116,12 @@ class CatalogSyncSimulationTest {
          * of another service, with the ID of their current service.
          */
         private final Map<String, String> replacements = new HashMap<>();
+
+        /**
+         * The service in the last write of each check. It is kept after the check is removed,
+         * because the agent may not know that the removal succeeded.
+         */
+        private final Map<String, String> owners = new HashMap<>();
 
         /** The services that have had their own token. */
         private final Set<String> hadToken = new HashSet<>();
@@ -311,6 +319,13 @@ class CatalogSyncSimulationTest {
                     // first, because the service's token may not replace the previous one.
                     return;
                 }
+                if (catalog.hasLostResponse
+                        && replacements.containsKey(target.checkId())
+                        && rejections.containsKey(replacements.get(id))) {
+                    // The agent may not know that the check has moved. If the servers reject the
+                    // retry, it removes the check, which must not stay with its previous service.
+                    return;
+                }
                 assertThat(written.containsKey(id) && existsLocallySince(id, written.get(id)))
                         .as("an old deregistration removes the current %s", id)
                         .isFalse();
@@ -327,12 +342,10 @@ class CatalogSyncSimulationTest {
                     replacements.put(service.id(), service.id());
                 }
             }
-            for (HealthCheck old : catalog.checks()) {
-                for (HealthCheck check : registration.checks()) {
-                    if (old.checkId().equals(check.checkId())
-                            && !old.serviceId().equals(check.serviceId())) {
-                        replacements.put(check.checkId(), check.serviceId());
-                    }
+            for (HealthCheck check : registration.checks()) {
+                String oldOwner = owners.put(check.checkId(), check.serviceId());
+                if (oldOwner != null && !oldOwner.equals(check.serviceId())) {
+                    replacements.put(check.checkId(), check.serviceId());
                 }
             }
         }
