@@ -148,6 +148,7 @@ final class Oracle {
         note(text.replace("\n", " | "));
         check(!text.contains("SECRET"), "leaked check output", text);
         Set<String> newlyAnnounced = new HashSet<>();
+        Set<String> named = new HashSet<>();
         for (JsonNode change : notification.path("Changes")) {
             messages++;
             String id = change.path("ID").asText();
@@ -167,6 +168,7 @@ final class Oracle {
                     check(!announced.containsAll(down), "repeated outage", id);
                     incident.down().addAll(down);
                     newlyAnnounced.addAll(down);
+                    named.addAll(names);
                 }
                 case "degraded" -> {
                     // A failed node may be named early, in the message about the outage that it
@@ -205,6 +207,8 @@ final class Oracle {
             }
             incident.names().addAll(names);
         }
+        // A service that a message may only have counted can still get its own message.
+        newlyAnnounced.retainAll(named);
         announced.addAll(newlyAnnounced);
     }
 
