@@ -1,6 +1,7 @@
 package registry.it.docs;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.it.docs.GuideSite.TOKEN;
 import static registry.it.docs.GuideSite.eventually;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.json.Json;
+import registry.it.AgentProcess;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
@@ -127,7 +129,23 @@ final class MigrationGuideIT {
                     systemctl enable --now consul
                     """);
         }
-        cluster.nodes().forEach(node -> node.agent().awaitReady());
+        cluster.nodes().forEach(MigrationGuideIT::awaitConsul);
+    }
+
+    /**
+     * Waits until Consul is ready on a node. A client agent of Consul 1.7.3 with ACLs can <a
+     * href="https://github.com/hashicorp/consul/issues/7955">panic at startup</a>. This method then
+     * restarts it, as its systemd unit would.
+     */
+    private static void awaitConsul(Node node) {
+        AgentProcess agent = node.agent();
+        await().until(() -> !agent.isAlive() || agent.isReady());
+        if (!agent.isAlive() && agent.logTail().contains("router.(*Manager).checkServers")) {
+            node.spawn();
+            awaitConsul(node);
+        } else {
+            agent.awaitReady();
+        }
     }
 
     private void migrate() throws Exception {
@@ -171,7 +189,7 @@ final class MigrationGuideIT {
             for (Node node : cluster.nodes()) {
                 rollBack.run(node, "enable --now consul");
             }
-            cluster.nodes().forEach(node -> node.agent().awaitReady());
+            cluster.nodes().forEach(MigrationGuideIT::awaitConsul);
             rollBack.run(server, "consul snapshot restore");
             assertCurrentData();
             assertThat(rollBack.run(server, "consul members")).contains("c1", "generation");
