@@ -239,6 +239,8 @@ final class MigrationGuideIT {
                     "/v1/agent/service/register",
                     "{\"Name\": \"%s\", \"Check\": {\"TTL\": \"1h\", \"Status\": \"passing\"}}"
                             .formatted(service()));
+            // After a restart, Consul treats a TTL check that was never updated as critical.
+            node.put("/v1/agent/check/pass/service:" + service(), "");
         }
         assertCurrentData();
     }
@@ -278,6 +280,9 @@ final class MigrationGuideIT {
                                 .toIterable()
                                 .as("services of %s", node)
                                 .containsExactly(service());
+                        assertThat(node.getJson("/v1/agent/checks").findValuesAsText("Status"))
+                                .as("checks of %s", node)
+                                .containsExactly("passing");
                     }
                 });
     }
