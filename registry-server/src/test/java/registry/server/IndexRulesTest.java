@@ -240,6 +240,22 @@ class IndexRulesTest {
         assertAdvanced("kv", "a/");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"", "a", "a/", "a/b"})
+    void emptyingPrefixWakesItsWatchersAndOtherKeysThenKeepItsIndex(String tree) {
+        test.put("a/old", "1");
+        test.kv(KvWrite.Verb.DELETE, "a/old", "", 0, 0);
+        var waiting = test.startBlockingQuery("GET /v1/kv/", "a/", indexes().get("a/"), "keys");
+
+        test.kv(KvWrite.Verb.DELETE_TREE, tree, "", 0, 0);
+        assertThat(TestServer.get(waiting).index()).isEqualTo(test.consensus.index());
+
+        before = indexes();
+        test.put("a.lock", "1");
+        test.kv(KvWrite.Verb.DELETE, "a.lock", "", 0, 0);
+        assertAdvanced("kv");
+    }
+
     @Test
     void noOpWritesAdvanceNoIndex() {
         test.register(

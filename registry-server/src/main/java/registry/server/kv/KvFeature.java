@@ -69,7 +69,8 @@ public final class KvFeature implements Feature {
     /** A tombstone may stand for a whole tree, of which the caller can read only a part. */
     private static boolean mayCoverReadableKey(Authorizer caller, Tombstone tombstone) {
         Permission read = Permission.read(Resource.KEY, tombstone.key());
-        return caller.allows(read) || caller.rules().grantsAnyWithPrefix(read);
+        // In warn mode, allows() records a denial, so it comes last.
+        return caller.rules().grantsAnyWithPrefix(read) || caller.allows(read);
     }
 
     private static long estimateBytes(KvPair pair) {

@@ -113,18 +113,24 @@ public final class KvTable {
 
     /**
      * Returns the index that a query for the prefix reports. This is the index of the last write or
-     * deletion under the prefix, so it can decrease when a tombstone expires. If the prefix is
-     * empty or matches no key, returns the index of the whole store.
+     * deletion under the prefix, so it can decrease when a tombstone expires. If the prefix matches
+     * no key, the tombstones above it count too, because a deleted tree leaves only one. If the
+     * prefix is empty or has neither keys nor tombstones, returns the index of the whole store.
      */
     static long treeIndex(StateView state, String prefix) {
-        long last = prefix.isEmpty() ? 0 : state.table(PAIRS).largest(prefix, KvPair::modifyIndex);
-        if (last == 0) {
+        if (prefix.isEmpty()) {
             return storeIndex(state);
+        }
+        long last = state.table(PAIRS).largest(prefix, KvPair::modifyIndex);
+        if (last == 0) {
+            for (Tombstone tombstone : state.table(TOMBSTONES).above(prefix)) {
+                last = Math.max(last, tombstone.index());
+            }
         }
         for (Tombstone tombstone : state.table(TOMBSTONES).below(prefix)) {
             last = Math.max(last, tombstone.index());
         }
-        return last;
+        return last == 0 ? storeIndex(state) : last;
     }
 
     /** Returns the index of the last change to any key. */

@@ -14,6 +14,7 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.PSortedMap;
 import org.pcollections.TreePMap;
+import registry.api.json.Strings;
 
 /**
  * The immutable rows of one table. Rows can be looked up by primary key or through a secondary
@@ -136,6 +137,22 @@ public final class Table<R> {
      */
     public List<R> below(String prefix) {
         return viewBelow(prefix).stream().toList();
+    }
+
+    /** Returns the rows whose primary key is a prefix of {@code key}, including the key itself. */
+    public List<R> above(String key) {
+        List<R> found = new ArrayList<>();
+        // Looking up every prefix would take quadratic time, and clients choose the key's length.
+        Map.Entry<String, R> row = rows.floorEntry(key);
+        while (row != null) {
+            if (key.startsWith(row.getKey())) {
+                found.add(row.getValue());
+                row = rows.lowerEntry(row.getKey());
+            } else {
+                row = rows.floorEntry(Strings.commonPrefix(key, row.getKey()));
+            }
+        }
+        return found.stream().filter(this::checkVisible).toList();
     }
 
     /**

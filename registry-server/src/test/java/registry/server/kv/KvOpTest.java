@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.CatalogRegistration;
@@ -61,6 +62,40 @@ class KvOpTest {
         assertThat(state.table(KvTable.TOMBSTONES).rows()).containsOnlyKeys("new");
         assertThat(KvTable.treeIndex(state, "a/")).isEqualTo(KvTable.keyIndex(state, "a/kept"));
         assertThat(KvTable.treeIndex(state, "b/")).isEqualTo(KvTable.keyIndex(state, "b/kept"));
+    }
+
+    @Test
+    void prefixWithoutKeysReportsItsNewestTombstoneOrTheStoreIndex() {
+        var random = new Random(1);
+        List<String> names =
+                List.of("a", "a/", "a/a", "a/b", "a/b/", "a/b/c", "a/c", "ab", "b", "b/a");
+        for (int step = 0; step < 1_000; step++) {
+            now += random.nextInt(100);
+            apply(new KvOp.Reap(TOMBSTONE_TTL_MILLIS));
+            State before = state;
+            Verb verb = List.of(Verb.SET, Verb.DELETE, Verb.DELETE_TREE).get(random.nextInt(3));
+            boolean deletesAll = verb == Verb.DELETE_TREE && random.nextInt(20) == 0;
+            write(verb, deletesAll ? "" : names.get(random.nextInt(names.size())), null);
+
+            for (String prefix : names) {
+                long index = KvTable.treeIndex(state, prefix);
+                int keys = KvTable.list(state, prefix).size();
+                int increase = keys == KvTable.list(before, prefix).size() ? 0 : 1;
+                assertThat(index)
+                        .isGreaterThanOrEqualTo(KvTable.treeIndex(before, prefix) + increase);
+                if (keys == 0) {
+                    long expected =
+                            state.table(KvTable.TOMBSTONES).rows().values().stream()
+                                    .filter(t ->
+                                            t.key().startsWith(prefix)
+                                                    || prefix.startsWith(t.key()))
+                                    .mapToLong(Tombstone::index)
+                                    .max()
+                                    .orElse(KvTable.storeIndex(state));
+                    assertThat(index).as("step %d: %s", step, prefix).isEqualTo(expected);
+                }
+            }
+        }
     }
 
     @Test
