@@ -159,11 +159,23 @@ public final class ConsulExport {
         out.flush();
     }
 
+    /**
+     * Packs an integer beyond 64 bits as a double, which is how Consul stores the numbers of
+     * free-form JSON. The double is finite, because Consul could not encode it as JSON otherwise.
+     */
+    private static void packInteger(MessagePacker out, BigInteger number) throws IOException {
+        if (number.bitLength() <= (number.signum() < 0 ? Long.SIZE - 1 : Long.SIZE)) {
+            out.packBigInteger(number);
+        } else {
+            out.packDouble(Math.clamp(number.doubleValue(), -Double.MAX_VALUE, Double.MAX_VALUE));
+        }
+    }
+
     static void pack(MessagePacker out, @Nullable Object value) throws IOException {
         switch (value) {
             case null -> out.packNil();
             case Boolean flag -> out.packBoolean(flag);
-            case BigInteger number -> out.packBigInteger(number);
+            case BigInteger number -> packInteger(out, number);
             case Double number -> out.packDouble(number);
             case Number number -> out.packLong(number.longValue());
             case String text -> pack(out, text.getBytes(StandardCharsets.UTF_8));

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -174,6 +175,38 @@ class ConsulExportTest {
         List<JsonNode> lines = new ArrayList<>();
         read.decode(lines::add);
         assertThat(lines).hasSizeGreaterThan(330);
+    }
+
+    @Test
+    void exportsIntegersBeyond64BitsAsFiniteDoubles() throws Exception {
+        BigInteger max = BigInteger.TWO.pow(64).subtract(BigInteger.ONE);
+        BigInteger min = BigInteger.valueOf(Long.MIN_VALUE);
+        var numbers =
+                List.of(
+                        max,
+                        min,
+                        max.add(BigInteger.ONE),
+                        min.subtract(BigInteger.ONE),
+                        BigInteger.TEN.pow(400));
+        Path file = dir.resolve("exported.snap");
+        try (var test = new TestServer(dir)) {
+            test.register(
+                    """
+                    {"Node": "n1", "Address": "10.0.0.1",
+                     "Service": {"Service": "web", "Proxy": {"Config": {"n": %s}}}}
+                    """
+                            .formatted(numbers));
+            ConsulExport.write(new ByteArrayInputStream(ConsulFiles.save(test)), file);
+        }
+
+        List<Number> exported = new ArrayList<>();
+        StateFile.read(
+                new ByteArrayInputStream(ConsulFiles.state(file)),
+                (_, row, _) ->
+                        row.at("/Service/Proxy/Config/n")
+                                .forEach(n -> exported.add(n.numberValue())));
+        assertThat(exported)
+                .containsExactly(max, Long.MIN_VALUE, 0x1p64, -0x1p63, Double.MAX_VALUE);
     }
 
     @Test
