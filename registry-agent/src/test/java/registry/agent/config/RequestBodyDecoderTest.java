@@ -262,6 +262,28 @@ class RequestBodyDecoderTest {
         assertThat(allocated >> 20).as("MB allocated for a body of 1 MB").isLessThan(16);
     }
 
+    /** UTF-8 would encode a lone surrogate as "?", so that two IDs would share a stored key. */
+    @ParameterizedTest
+    @CsvSource({
+        "a\\ud800, a\uFFFD",
+        "\\udc00\\ud800, \uFFFD\uFFFD",
+        "\\ud83d\\ude00?, \ud83d\ude00?"
+    })
+    void replacesLoneSurrogatesInRequestsAndFiles(String sent, String expected) {
+        String template =
+                """
+                {"ID": "$", "Name": "$", "Tags": ["$"], "Meta": {"k": "$"},
+                 "Proxy": {"Config": {"k": ["$"]}}, "Checks": [{"CheckID": "$", "TTL": "1h"}]}
+                """;
+        byte[] json = bytes(template.replace("$", sent));
+        byte[] replaced = bytes(template.replace("$", expected));
+
+        assertThat(service(json).id()).isEqualTo(expected);
+        assertThat(service(json)).isEqualTo(service(replaced));
+        assertThat(SourceReader.parse("file", json))
+                .isEqualTo(SourceReader.parse("file", replaced));
+    }
+
     private static ServiceDefinition service(byte[] json) {
         return RequestBodyDecoder.read(json, ServiceDefinitionParser::service);
     }
