@@ -3,6 +3,7 @@ package registry.server.acl;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,6 +22,7 @@ import registry.server.feature.ServerContext;
 import registry.server.feature.TableSpec;
 import registry.server.rpc.Proposer;
 import registry.server.state.ResultType;
+import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /** ACL tokens, policies and roles, and their replication from the primary datacenter. */
@@ -34,6 +36,12 @@ public final class AclFeature implements Feature {
     private static final class Replication {
         volatile @Nullable AclReplicator replicator;
     }
+
+    /**
+     * The period until the next election or restore. The initial management token is created only
+     * at its start, so that an operator can delete the token.
+     */
+    private record Epoch(long term, long restoreIndex) {}
 
     @Override
     public int featureLevel() {
@@ -88,7 +96,20 @@ public final class AclFeature implements Feature {
         AclConfig config = server.config().acl();
         List<LeaderTask> tasks = new ArrayList<>();
         if (config.enabled()) {
-            tasks.add(new LeaderTask("tokens", _ -> maintainTokens(server)));
+            var initialized = new AtomicReference<>(new Epoch(0, 0));
+            tasks.add(
+                    new LeaderTask(
+                            "tokens",
+                            term -> {
+                                var epoch = new Epoch(term, server.store().restoreIndex());
+                                initialize(
+                                        server,
+                                        epoch.equals(initialized.get())
+                                                ? ""
+                                                : config.initialManagement());
+                                initialized.set(epoch);
+                                return maintainTokens(server);
+                            }));
         }
         // Even without ACLs, the binding identifies the installation that owns a node.
         var binder =
@@ -153,16 +174,33 @@ public final class AclFeature implements Feature {
     }
 
     /**
-     * Creates the built-in tokens and policies if they are missing or outdated, and deletes expired
+     * Creates the objects of {@link AclOp.Initialize} if they are missing.
+     *
+     * @param managementSecret the secret of the management token, or empty to create none
+     */
+    private static void initialize(ServerContext server, String managementSecret) {
+        State before = server.store().current();
+        if (AclTables.isInitialized(before, managementSecret)) {
+            return;
+        }
+        if (!managementSecret.isEmpty()
+                && !AclTables.isSecretInUse(before, managementSecret)
+                && !before.table(AclTables.TOKENS).rows().isEmpty()) {
+            log.warn(
+                    "creating the missing token of acl.tokens.initial_management; to revoke it, "
+                            + "remove that setting, restart the servers and delete the token");
+        }
+        server.internalProposer()
+                .propose(new AclRequestParser(server.clock()).initialize(managementSecret));
+    }
+
+    /**
+     * Writes the built-in read-only policy if it is missing or outdated, and deletes expired
      * tokens. Returns the delay until this task should run again.
      */
     private static Duration maintainTokens(ServerContext server) {
         StateStore store = server.store();
         Proposer proposer = server.internalProposer();
-        String managementSecret = server.config().acl().initialManagement();
-        if (!AclTables.isInitialized(store.current(), managementSecret)) {
-            proposer.propose(new AclRequestParser(server.clock()).initialize(managementSecret));
-        }
         AclPolicy stored = store.current().get(AclTables.POLICIES, AclTables.READ_ONLY.id());
         AclPolicy readOnly = stored == null ? AclTables.READ_ONLY : AclTables.effective(stored);
         if (!readOnly.equals(stored)) {

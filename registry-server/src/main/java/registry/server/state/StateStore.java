@@ -34,6 +34,8 @@ public final class StateStore {
      */
     private volatile long replacedBytes;
 
+    private volatile long restoreIndex;
+
     public StateStore(StateWatches stateWatches) {
         this.stateWatches = stateWatches;
     }
@@ -52,6 +54,14 @@ public final class StateStore {
         return replacedBytes;
     }
 
+    /**
+     * Returns the index of the last {@linkplain Tx#restore restore} that this process has applied,
+     * or 0. A later call of {@link #current} includes that restore.
+     */
+    public long restoreIndex() {
+        return restoreIndex;
+    }
+
     public StateWatches watches() {
         return stateWatches;
     }
@@ -63,6 +73,9 @@ public final class StateStore {
     public void commit(Tx tx) {
         replacedBytes += tx.isReplaced() ? WHOLE_STATE_BYTES : tx.replacedBytes();
         current.set(tx.after());
+        if (tx.isReplaced()) {
+            restoreIndex = tx.index();
+        }
         isReplaced |= tx.isReplaced();
         changed.addAll(tx.paths());
     }

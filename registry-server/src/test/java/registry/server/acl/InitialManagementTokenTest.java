@@ -1,0 +1,105 @@
+package registry.server.acl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.awaitWakeUp;
+
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import java.io.ByteArrayInputStream;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.slf4j.LoggerFactory;
+import registry.api.json.Json;
+import registry.common.acl.DefaultPolicy;
+import registry.common.identity.MembershipView;
+import registry.rpc.ServerRequest;
+import registry.server.TestRoutes;
+import registry.server.TestServer;
+import registry.server.catalog.CatalogTable;
+import registry.server.config.AclConfig;
+import registry.server.fsm.Fsm;
+import registry.server.snapshot.Archives;
+import registry.server.snapshot.RestoreUploader;
+
+@Isolated
+class InitialManagementTokenTest {
+    private static final Logger log = (Logger) LoggerFactory.getLogger(AclFeature.class);
+    private static final String SECRET = "leaked";
+
+    private final ListAppender<ILoggingEvent> events = new ListAppender<>();
+    @TempDir private Path dir;
+    private TestServer test;
+    private int members;
+
+    @BeforeEach
+    void start() {
+        events.list = new CopyOnWriteArrayList<>();
+        events.start();
+        log.addAppender(events);
+        test =
+                new TestServer(
+                        dir,
+                        AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(SECRET));
+    }
+
+    @AfterEach
+    void stop() {
+        test.close();
+        log.detachAppender(events);
+    }
+
+    @Test
+    void staysDeletedUntilTheNextElectionOrRestore() throws Exception {
+        runLeaderTasks();
+        write("PUT /v1/acl/token", "");
+        deleteToken();
+        assertThat(events.list).isEmpty();
+        byte[] withoutToken = Archives.of(test.state(), Fsm.TABLES);
+
+        test.consensus.depose();
+        test.consensus.elect();
+        deleteToken();
+        assertThat(events.list).hasSize(1);
+
+        for (int i = 0; i < 2; i++) {
+            new RestoreUploader(test.server.privilegedClient())
+                    .run(new ByteArrayInputStream(withoutToken));
+            deleteToken();
+        }
+        assertThat(events.list)
+                .map(ILoggingEvent::getFormattedMessage)
+                .hasSize(3)
+                .allMatch(line -> line.contains("initial_management") && !line.contains(SECRET));
+    }
+
+    /** Waits for the token, deletes it, and verifies that it stays deleted. */
+    private void deleteToken() throws InterruptedException {
+        awaitWakeUp().until(() -> AclTables.bySecret(test.state(), SECRET) != null);
+        write("DELETE /v1/acl/token/", AclTables.bySecret(test.state(), SECRET).accessorId());
+        runLeaderTasks();
+        assertThat(AclTables.bySecret(test.state(), SECRET)).isNull();
+    }
+
+    /** A new member wakes all tasks. Three of them include one round from start to end. */
+    private void runLeaderTasks() {
+        for (int i = 0; i < 3; i++) {
+            members++;
+            String name = "member" + members;
+            test.members.put(name, "10.0.1." + members, 0, MembershipView.State.ALIVE);
+            awaitWakeUp().until(() -> CatalogTable.node(test.state(), name) != null);
+        }
+    }
+
+    private void write(String route, String name) throws InterruptedException {
+        var request =
+                ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(Map.of()));
+        test.server.privilegedClient().call(request);
+    }
+}
