@@ -4781,7 +4781,7 @@ components:
         Notes: {type: string, description: Human-readable notes.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         Status: {$ref: '#/components/schemas/CheckStatus'}
-        Token: {type: string, description: ACL token that the agent uses to sync the definition to the catalog.}
+        Token: {type: string, description: ACL token with which an alias check reads its target. The agent syncs a check to the catalog with the token of its service or node.}
         TTL:
           type: string
           examples: [10s]
@@ -4829,7 +4829,7 @@ components:
         Notes: {type: string, description: Human-readable notes.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         Status: {$ref: '#/components/schemas/CheckStatus'}
-        Token: {type: string, description: ACL token that the agent uses to sync the definition to the catalog.}
+        Token: {type: string, description: ACL token with which an alias check reads its target. The agent syncs a check to the catalog with the token of its service or node.}
         TTL:
           type: string
           examples: [10s]

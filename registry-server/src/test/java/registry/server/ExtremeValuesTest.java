@@ -374,6 +374,9 @@ class ExtremeValuesTest {
     }
 
     private String name(ServerRoute<?> route) {
+        if (route == AgentNodeEndpoint.SERVICES || route == AgentNodeEndpoint.CHECKS) {
+            return pathValue("a");
+        }
         if (!route.path().endsWith("/") && !route.path().contains("*")) {
             return "";
         }

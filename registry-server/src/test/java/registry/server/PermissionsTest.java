@@ -146,6 +146,11 @@ class PermissionsTest {
         all.add(reads("GET /v1/catalog/node-services/", "node1", "\"web\"", both));
         all.add(reads("GET /v1/health/node/", "node1", "node-check", List.of(N)));
         all.add(reads("GET /v1/health/node/", "node1", "web-check", both));
+        List<String> ownerOrReader = List.of(N, NODE + "," + S);
+        all.add(reads("Catalog.AgentServices", "node1", "127.0.0.1", List.of(NODE)));
+        all.add(reads("Catalog.AgentServices", "NODE1", "\"web\"", ownerOrReader));
+        all.add(reads("Catalog.AgentChecks", "NODE1", "web-check", ownerOrReader));
+        all.add(reads("Catalog.AgentChecks", "node1", "node-check", List.of(N)));
         all.add(reads("GET /v1/health/checks/", "web", "web-check", both));
         all.add(reads("GET /v1/health/state/", "any", "node-check", List.of(N)));
         all.add(reads("GET /v1/health/state/", "any", "web-check", both));

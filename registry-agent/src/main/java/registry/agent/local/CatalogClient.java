@@ -25,7 +25,6 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.server.catalog.CatalogEndpoint;
-import registry.server.health.HealthEndpoint;
 import registry.server.members.AgentNodeEndpoint;
 
 /**
@@ -69,7 +68,7 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
     /**
      * This node's entries in the catalog.
      *
-     * @param node null if the node is not in the catalog
+     * @param node null if the node is not in the catalog, or the agent may not write it
      */
     record Entries(
             @Nullable Node node,
@@ -78,13 +77,13 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
             long servicesIndex,
             long checksIndex) {}
 
-    /** The response of {@code /v1/catalog/node-services}. */
+    /** The response of {@link AgentNodeEndpoint#SERVICES}. */
     record NodeView(@Nullable Node node, @Nullable List<NodeService> services) {}
 
     CompletableFuture<Entries> read() {
         return runner.start(() -> {
-            ApiResponse services = fetch(query(CatalogEndpoint.NODE_SERVICES));
-            ApiResponse checks = fetch(query(HealthEndpoint.NODE));
+            ApiResponse services = fetch(query(AgentNodeEndpoint.SERVICES));
+            ApiResponse checks = fetch(query(AgentNodeEndpoint.CHECKS));
             var view = DecodingMemory.read(services.body(), NodeView.class);
             return new Entries(
                     view.node(),
@@ -98,8 +97,8 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
     /** Starts blocking queries that end when the entries differ from those that were read. */
     List<CompletableFuture<ApiResponse>> watch(Entries read, Duration maxWait) {
         ServerRequest services =
-                query(CatalogEndpoint.NODE_SERVICES).waiting(read.servicesIndex(), maxWait);
-        ServerRequest checks = query(HealthEndpoint.NODE).waiting(read.checksIndex(), maxWait);
+                query(AgentNodeEndpoint.SERVICES).waiting(read.servicesIndex(), maxWait);
+        ServerRequest checks = query(AgentNodeEndpoint.CHECKS).waiting(read.checksIndex(), maxWait);
         return List.of(runner.start(() -> fetch(services)), runner.start(() -> fetch(checks)));
     }
 

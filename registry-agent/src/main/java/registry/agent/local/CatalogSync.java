@@ -87,6 +87,10 @@ final class CatalogSync implements AutoCloseable {
                     + ": the servers do not know the agent's token; set acl.tokens.agent to a "
                     + "valid token";
 
+    private static final String NODE_DENIED =
+            "permission denied: the agent needs a token with node:write on its node in "
+                    + "acl.tokens.agent (for details, run \"registry acl denials\")";
+
     private final LocalTables localTables;
     private final CatalogClient client;
     private final Clock clock;
@@ -297,6 +301,10 @@ final class CatalogSync implements AutoCloseable {
         return rejections.containsKey(group) && !order.isUncertain(group);
     }
 
+    private boolean isNodeDenied() {
+        return NODE_DENIED.equals(rejections.get(NODE));
+    }
+
     /** Returns whether the servers have rejected a service, and no new attempt is in flight. */
     private boolean isRejectedService(String group) {
         return !group.equals(NODE) && rejections.containsKey(group) && !inFlight.containsKey(group);
@@ -337,6 +345,10 @@ final class CatalogSync implements AutoCloseable {
             nameProblem = null;
         }
         push.waiters().forEach(waiter -> waiter.complete(true));
+        if (push.group().equals(NODE) && isNodeDenied()) {
+            // The agent has gained the permission to see and watch all its entries.
+            scheduleFullSync(RETRY_DELAY);
+        }
         if (rejections.remove(push.group()) != null) {
             log.debug(
                     "anti-entropy synced previously rejected service: service=\"{}\"",
@@ -490,7 +502,8 @@ final class CatalogSync implements AutoCloseable {
         if (entries.node() == null) {
             // Poll instead of watching. A blocking query for an unknown node returns whenever any
             // node registers, which happens often when many nodes start at the same time.
-            scheduleFullSync(RETRY_DELAY);
+            // A denied agent may not see its services, and then rewrites them after each read.
+            scheduleFullSync(isNodeDenied() ? REJECTED_RETRY_DELAY : RETRY_DELAY);
             return;
         }
         for (var watch : client.watch(entries, FULL_SYNC_INTERVAL.plus(FULL_SYNC_JITTER))) {
@@ -579,7 +592,10 @@ final class CatalogSync implements AutoCloseable {
         if (isTokenUnknown) {
             reason = hasOwnToken ? UNKNOWN_SERVICE_TOKEN : UNKNOWN_AGENT_TOKEN;
         } else if (error.kind() == ApiException.Kind.FORBIDDEN) {
-            reason = "permission denied (for details, run \"registry acl denials\")";
+            reason =
+                    group.equals(NODE)
+                            ? NODE_DENIED
+                            : "permission denied (for details, run \"registry acl denials\")";
         } else {
             reason = error.text();
         }

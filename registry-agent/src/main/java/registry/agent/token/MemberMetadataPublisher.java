@@ -77,8 +77,9 @@ public final class MemberMetadataPublisher implements MembershipView {
     /**
      * Replaces the entries of this node's gossiped metadata whose keys start with {@code prefix},
      * and publishes the result. Only four entries of {@code metadata} are used, and those that are
-     * already published take precedence. Their keys and values are truncated to 200 characters, and
-     * the prefix is prepended to each key.
+     * already published take precedence. The empty key, which stands for the node itself, is used
+     * in addition. Their keys and values are truncated to 200 characters, and the prefix is
+     * prepended to each key.
      */
     public synchronized void announce(String prefix, Map<String, String> metadata) {
         Map<String, String> entries = new TreeMap<>();
@@ -87,10 +88,11 @@ public final class MemberMetadataPublisher implements MembershipView {
         Set<String> published = agentMetadata.keySet();
         List<String> selected =
                 entries.keySet().stream()
+                        .filter(key -> !key.equals(prefix))
                         .sorted(Comparator.comparing(key -> !published.contains(key)))
                         .limit(4)
                         .toList();
-        entries.keySet().retainAll(selected);
+        entries.keySet().removeIf(key -> !key.equals(prefix) && !selected.contains(key));
         agentMetadata.keySet().removeIf(key -> key.startsWith(prefix));
         agentMetadata.putAll(entries);
         publish(callerMetadata);

@@ -54,8 +54,12 @@ public record NodeClient(ServerClient serverClient, AgentTokens tokens, String n
             return identity;
         }
         String secret = configured.get();
-        List<Permission> required =
+        boolean needsNodeWrite =
                 request.isWrite()
+                        || request.route() == AgentNodeEndpoint.SERVICES
+                        || request.route() == AgentNodeEndpoint.CHECKS;
+        List<Permission> required =
+                needsNodeWrite
                         ? List.of(Permission.write(Resource.NODE, node))
                         : List.of(
                                 Permission.read(Resource.NODE, node),

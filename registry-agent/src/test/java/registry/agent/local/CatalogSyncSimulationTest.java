@@ -74,6 +74,13 @@ class CatalogSyncSimulationTest {
         }
     }
 
+    @Test
+    void agentWithoutTokenRarelyRewritesItsServicesAndRecoversWithAToken() {
+        for (long seed = 0; seed < 20; seed++) {
+            new Simulation(seed, false).runWithoutAgentToken();
+        }
+    }
+
     @Tag("soak")
     @Test
     void holdsForManyRandomSeeds() {
@@ -123,6 +130,12 @@ class CatalogSyncSimulationTest {
          */
         private final Map<String, String> owners = new HashMap<>();
 
+        /** The checks that the request being served moves to another service. */
+        private final Set<String> moving = new HashSet<>();
+
+        /** The checks whose move lost its response, with the number of full syncs since then. */
+        private final Map<String, Integer> lostMoves = new HashMap<>();
+
         /** The services that have had their own token. */
         private final Set<String> hadToken = new HashSet<>();
 
@@ -146,7 +159,8 @@ class CatalogSyncSimulationTest {
                 catalog.beforeWrite = this::checkOrder;
             }
             sync.onRejections(all -> rejections = all);
-            sync.start(_ -> {}, _ -> {});
+            catalog.afterRequest = this::recordLostMoves;
+            sync.start(_ -> {}, _ -> expireLostMoves());
             for (int steps = random.nextInt(5, 60); steps > 0; steps--) {
                 changeLocalState();
                 if (hasOtherWriters) {
@@ -196,6 +210,32 @@ class CatalogSyncSimulationTest {
             catalog.writes = 0;
             clock.advance(Duration.ofSeconds(90));
             assertThat(catalog.writes).as("writes after the outage").isZero();
+            assertThat(rejections).isEmpty();
+            sync.close();
+        }
+
+        void runWithoutAgentToken() {
+            catalog.hasAgentToken = false;
+            catalog.apply(
+                    new CatalogOp.Register(
+                            CatalogRegistration.on(node(0), null, List.of(), false)));
+            ServiceDefinition plain = LocalFixture.service("a", "web");
+            tables.putService(
+                    CLIENT, plain.with("web", List.of(), plain.weights()), List.of(), false);
+            sync.onRejections(all -> rejections = all);
+            sync.start(_ -> {}, _ -> {});
+            clock.advance(Duration.ofSeconds(15));
+            catalog.writes = 0;
+            clock.advance(Duration.ofMinutes(5));
+            assertThat(catalog.writes).as("writes in five minutes").isLessThanOrEqualTo(11);
+            assertThat(rejections.get(LocalTables.NODE)).contains("node:write");
+
+            // As after a reload. The agent must start watching before its next slow retry.
+            catalog.hasAgentToken = true;
+            sync.scheduleSync();
+            catalog.apply(deregistration("a", ""));
+            clock.advance(Duration.ofSeconds(15));
+            assertThat(catalog.services()).hasSize(1);
             assertThat(rejections).isEmpty();
             sync.close();
         }
@@ -319,8 +359,8 @@ class CatalogSyncSimulationTest {
                     // first, because the service's token may not replace the previous one.
                     return;
                 }
-                if (catalog.hasLostResponse
-                        && replacements.containsKey(target.checkId())
+                if (lostMoves.containsKey(target.checkId())
+                        && replacements.containsKey(id)
                         && rejections.containsKey(replacements.get(id))) {
                     // The agent may not know that the check has moved. If the servers reject the
                     // retry, it removes the check, which must not stay with its previous service.
@@ -346,8 +386,25 @@ class CatalogSyncSimulationTest {
                 String oldOwner = owners.put(check.checkId(), check.serviceId());
                 if (oldOwner != null && !oldOwner.equals(check.serviceId())) {
                     replacements.put(check.checkId(), check.serviceId());
+                    moving.add(check.checkId());
                 }
             }
+        }
+
+        private void recordLostMoves(boolean isResponseLost) {
+            for (String id : moving) {
+                lostMoves.compute(id, (_, _) -> isResponseLost ? 0 : null);
+            }
+            moving.clear();
+        }
+
+        /**
+         * Forgets the moves that the agent must know by now. The first read after a move may have
+         * started before it, and a push in flight may have been planned before the second.
+         */
+        private void expireLostMoves() {
+            lostMoves.replaceAll((_, syncs) -> syncs + 1);
+            lostMoves.values().removeIf(syncs -> syncs >= 2 && catalog.isIdle());
         }
 
         private boolean existsLocallySince(String id, int sinceVersion) {

@@ -148,18 +148,17 @@ public final class FakeServers implements ServerClient {
     }
 
     private synchronized ApiResponse respond(ServerRequest request) {
-        if (request.route().name().equals("GET /v1/catalog/node-services/")
-                && request.minIndex() == 0) {
+        if (request.route().name().equals("Catalog.AgentServices") && request.minIndex() == 0) {
             fullSyncCount++;
         }
         Row row = nodes.get(request.name());
         Object body =
                 switch (request.route().name()) {
-                    case "GET /v1/catalog/node-services/" ->
+                    case "Catalog.AgentServices", "GET /v1/catalog/node-services/" ->
                             row == null
                                     ? new NodeView(null, null)
                                     : new NodeView(row.node, List.copyOf(row.services.values()));
-                    case "GET /v1/health/node/" ->
+                    case "Catalog.AgentChecks", "GET /v1/health/node/" ->
                             row == null ? List.of() : List.copyOf(row.checks.values());
                     default -> throw new IllegalArgumentException(request.route().name());
                 };

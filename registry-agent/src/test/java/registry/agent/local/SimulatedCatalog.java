@@ -80,6 +80,12 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
     /** Whether a request has been served without the agent learning its outcome. */
     boolean hasLostResponse;
 
+    /** Runs immediately after a request has been served, with whether its response will be lost. */
+    Consumer<Boolean> afterRequest = _ -> {};
+
+    /** Whether the agent's own token has any permission. */
+    boolean hasAgentToken = true;
+
     SimulatedCatalog(VirtualClock clock, RandomGenerator random) {
         this.clock = clock;
         this.random = random;
@@ -106,7 +112,9 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
         }
         try {
             T response = call.call();
-            if (random.nextDouble() < failureRate) {
+            boolean isLost = random.nextDouble() < failureRate;
+            afterRequest.accept(isLost);
+            if (isLost) {
                 hasLostResponse = true;
                 fail(result, ApiException.Kind.UNKNOWN);
             } else {
@@ -116,6 +124,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
             requests.remove(result);
             blocked.add(() -> serve(call, result));
         } catch (ApiException e) {
+            afterRequest.accept(false);
             later(() -> result.completeExceptionally(e));
         } catch (Exception e) {
             throw new AssertionError(e);
@@ -132,6 +141,9 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
 
     @Override
     public ApiResponse call(ServerRequest request) {
+        if (!hasAgentToken && request.isWrite() && request.token().isEmpty()) {
+            throw new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied");
+        }
         if (request.route() == CatalogEndpoint.DEREGISTER) {
             return write(
                     new CatalogOp.Deregister(
@@ -143,7 +155,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
             return write(new CatalogOp.Register(registration));
         }
         beforeQuery.run();
-        boolean readsServices = request.route() == CatalogEndpoint.NODE_SERVICES;
+        boolean readsServices = request.route() == AgentNodeEndpoint.SERVICES;
         long index =
                 1
                         + (readsServices
@@ -155,6 +167,9 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
             throw new BlockedException();
         }
         Object body = readsServices ? new CatalogClient.NodeView(node(), services()) : checks();
+        if (!hasAgentToken) {
+            body = readsServices ? new CatalogClient.NodeView(null, null) : List.of();
+        }
         return ApiResponse.json(Json.write(body)).withIndex(index);
     }
 

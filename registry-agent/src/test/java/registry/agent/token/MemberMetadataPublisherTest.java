@@ -29,6 +29,21 @@ class MemberMetadataPublisherTest {
 
     /** A failure that is no longer published looks like a recovery. */
     @Test
+    void entryOfTheNodeDoesNotCountTowardTheLimit() {
+        var view = new RecordingView();
+        var publisher = new MemberMetadataPublisher(view, "secret");
+        var failures = new TreeMap<>(Map.of("a", "x", "b", "x", "c", "x", "d", "x", "e", "x"));
+        publisher.announce("p:", failures);
+
+        failures.put("", "x");
+        publisher.announce("p:", failures);
+
+        assertThat(view.published)
+                .containsKeys("p:", "p:a", "p:b", "p:c", "p:d")
+                .doesNotContainKey("p:e");
+    }
+
+    @Test
     void furtherEntriesWaitUntilAPublishedOneIsRemoved() {
         var view = new RecordingView();
         var publisher = new MemberMetadataPublisher(view, "secret");

@@ -17,6 +17,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
 import registry.server.catalog.CatalogEndpoint;
+import registry.server.members.AgentNodeEndpoint;
 
 final class NodeClientTest {
     private static final String NODE = "node \"n1\" { policy = \"%s\" }\n";
@@ -70,6 +71,11 @@ final class NodeClientTest {
 
             assertThat(client.call(read).body()).asString().isEqualTo(reads);
             assertThat(client.call(write).body()).asString().isEqualTo(writes);
+            for (var route : List.of(AgentNodeEndpoint.SERVICES, AgentNodeEndpoint.CHECKS)) {
+                assertThat(client.call(ServerRequest.of(route, "n1")).body())
+                        .asString()
+                        .isEqualTo(writes);
+            }
             assertThat(client.call(write.withToken("own")).body()).asString().isEqualTo("own");
         }
     }

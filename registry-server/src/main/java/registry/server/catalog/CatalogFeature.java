@@ -117,7 +117,7 @@ public final class CatalogFeature implements Feature {
      * Returns whether the caller may read both the node and the service. Only the node is checked
      * if {@code service} is empty.
      */
-    private static boolean canRead(Authorizer caller, String node, String service) {
+    public static boolean canRead(Authorizer caller, String node, String service) {
         return caller.allows(Permission.read(Resource.NODE, node))
                 && (service.isEmpty() || caller.allows(Permission.read(Resource.SERVICE, service)));
     }

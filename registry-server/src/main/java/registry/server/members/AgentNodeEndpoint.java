@@ -4,6 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
+import registry.api.CatalogNodeServices;
 import registry.api.CatalogRegistration;
 import registry.api.Node;
 import registry.api.compat.RequestBodyDecoder;
@@ -17,12 +18,15 @@ import registry.server.catalog.CatalogFeature;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogPermissions;
 import registry.server.catalog.CatalogTable;
+import registry.server.catalog.IndexKeys;
+import registry.server.catalog.Instance;
 import registry.server.feature.ServerContext;
+import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 
 /**
- * The internal routes that register and remove the nodes of agents. Unlike gossip, they are
+ * The internal routes that read, register and remove the nodes of agents. Unlike gossip, they are
  * authenticated, so they can replace and remove a {@linkplain CatalogMembers#isProtected protected}
  * node.
  */
@@ -51,8 +55,62 @@ public record AgentNodeEndpoint(ServerContext server) {
     public static final ServerRoute<AgentNodeEndpoint> FORCE_LEAVE =
             ServerRoute.write("PUT", "Catalog.ForceLeave", AgentNodeEndpoint::forceLeave, "failed");
 
+    /**
+     * The route by which anti-entropy reads its node and the {@linkplain #isVisible visible}
+     * services. The node is null unless the caller may write it. An agent without that permission
+     * therefore tries to register its node, and reports the denial before a removal is lost.
+     */
+    public static final ServerRoute<AgentNodeEndpoint> SERVICES =
+            ServerRoute.unfilteredQuery(
+                    "Catalog.AgentServices", ServerRoute.Check.none(), AgentNodeEndpoint::services);
+
+    /**
+     * The route by which anti-entropy reads the {@linkplain #isVisible visible} checks of its node.
+     */
+    public static final ServerRoute<AgentNodeEndpoint> CHECKS =
+            ServerRoute.unfilteredQuery(
+                    "Catalog.AgentChecks", ServerRoute.Check.none(), AgentNodeEndpoint::checks);
+
     static final List<ServerRoute<AgentNodeEndpoint>> ROUTES =
-            List.of(REGISTER, LEAVE, FORCE_LEAVE);
+            List.of(REGISTER, LEAVE, FORCE_LEAVE, SERVICES, CHECKS);
+
+    private ReadPlan services(ServerRequest request) {
+        String name = request.name("node name");
+        return ReadPlan.of(
+                List.of(IndexKeys.node(name)),
+                state -> Math.max(state.index(IndexKeys.NODES), state.index(IndexKeys.SERVICES)),
+                (state, caller) -> {
+                    String node = CatalogTable.storedNodeName(state, name);
+                    boolean mayWrite = caller.allows(Permission.write(Resource.NODE, node));
+                    return new CatalogNodeServices(
+                            mayWrite ? CatalogTable.node(state, node) : null,
+                            CatalogTable.instancesOn(state, node).stream()
+                                    .map(Instance::service)
+                                    .filter(service -> isVisible(caller, node, service.service()))
+                                    .toList());
+                });
+    }
+
+    private ReadPlan checks(ServerRequest request) {
+        String name = request.name("node name");
+        return ReadPlan.of(
+                List.of(IndexKeys.nodeChecks(name)),
+                state -> state.index(IndexKeys.CHECKS),
+                (state, caller) ->
+                        CatalogTable.checksOn(state, name).stream()
+                                .filter(check ->
+                                        isVisible(caller, check.node(), check.serviceName()))
+                                .toList());
+    }
+
+    /**
+     * Returns whether anti-entropy sees an entry. Unlike in the HTTP API, {@code node:write} is
+     * enough, because an agent must see the entries that it has to remove.
+     */
+    private static boolean isVisible(Authorizer caller, String node, String service) {
+        return caller.allows(Permission.write(Resource.NODE, node))
+                || CatalogFeature.canRead(caller, node, service);
+    }
 
     @SuppressWarnings("ReferenceEquality")
     private ApiResponse register(State state, Authorizer caller, ServerRequest request) {

@@ -1,0 +1,91 @@
+package registry.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Tests that {@code registry status} reports a missing token until its advice is followed. */
+final class MissingTokenIT {
+    private static final String ROOT = "root";
+    private static final String PASSING = "/v1/health/service/web?passing";
+
+    @Test
+    void reportsAgentWithoutTokenAndMaintenanceOfServiceWithDeletedToken() throws Exception {
+        int[] ports = Ports.free(5);
+        try (AgentProcess server =
+                        AgentProcess.agent()
+                                .ports(ports)
+                                .denyByDefault("initial_management", ROOT)
+                                .start();
+                AgentProcess client =
+                        AgentProcess.agent()
+                                .with("node_name", "c1")
+                                .with("server", false)
+                                .without("bootstrap_expect")
+                                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                                .denyByDefault("agent", "")
+                                .token(ROOT)
+                                .start()) {
+            assertThat(awaitStatus(client, "Failed to register node c1"))
+                    .contains("node:write", "acl.tokens.agent");
+            grantNodeWrite(client);
+            awaitNoRejection(client);
+
+            String accessor = registerWithNewToken(client);
+            assertThat(server.send("DELETE", "/v1/acl/token/" + accessor, "").isOk()).isTrue();
+            client.put("/v1/agent/service/maintenance/web?enable=true", "");
+            assertThat(awaitStatus(client, "Failed to register service web on c1"))
+                    .contains("register the service again");
+            assertThat(server.getJson(PASSING)).hasSize(1);
+
+            registerWithNewToken(client);
+            awaitNoRejection(client);
+            assertThat(server.getJson(PASSING)).isEmpty();
+            client.put("/v1/agent/service/maintenance/web?enable=false", "");
+            await().until(() -> server.getJson(PASSING).size() == 1);
+        }
+    }
+
+    private static void grantNodeWrite(AgentProcess agent) throws Exception {
+        agent.put(
+                "/v1/acl/policy",
+                """
+                {"Name": "c1", "Rules": "node \\"c1\\" { policy = \\"write\\" }"}
+                """);
+        JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"c1\"}]}");
+        var tokens = Map.of("agent", token.path("SecretID").asText());
+        agent.reconfigure(
+                "acl", Map.of("enabled", true, "default_policy", "deny", "tokens", tokens));
+        agent.put("/v1/agent/reload", "");
+    }
+
+    /** Returns the token's accessor ID. */
+    private static String registerWithNewToken(AgentProcess agent) throws Exception {
+        JsonNode token =
+                agent.putJson(
+                        "/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
+        String secret = token.path("SecretID").asText();
+        var response =
+                agent.sendAs(secret, "PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
+        assertThat(response.isOk()).isTrue();
+        return token.path("AccessorID").asText();
+    }
+
+    private static String awaitStatus(AgentProcess agent, String problem) {
+        await().until(() -> agent.get("/v1/health/summary").text().contains(problem));
+        return await().until(
+                        () -> agent.cli("status", "-token=" + ROOT).out(),
+                        out -> out.contains(problem));
+    }
+
+    private static void awaitNoRejection(AgentProcess agent) {
+        await().untilAsserted(() ->
+                assertThat(agent.get("/v1/health/summary").text())
+                        .contains("\"Leader\":true")
+                        .doesNotContain("Failed to register"));
+    }
+}

@@ -1,0 +1,172 @@
+package registry.agent.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.agent.local.LocalFixture.service;
+import static registry.common.acl.Authorizer.ALLOW_ALL;
+import static registry.testsupport.Waits.awaitWakeUp;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.SingleServer;
+import registry.agent.check.Checks;
+import registry.agent.token.AgentTokenClient;
+import registry.api.ApiException;
+import registry.api.HealthCheck;
+import registry.api.Weights;
+import registry.api.json.Json;
+import registry.common.acl.DefaultPolicy;
+import registry.common.task.Clock;
+import registry.rpc.RpcRoute;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.server.ServerRoutes;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.config.AclConfig;
+import registry.server.health.HealthEndpoint;
+
+/** Tests against a real server that anti-entropy needs node:write, and no other permission. */
+class NodeWriteTokenTest {
+    private static final String ROOT = "root";
+
+    @TempDir private Path dir;
+    private SingleServer single;
+    private LocalStore store;
+    private LocalState state;
+    private String agentToken;
+    private String serviceToken;
+    private volatile boolean isReachable = true;
+    private volatile Map<String, String> rejections = Map.of();
+
+    @BeforeEach
+    void open() throws Exception {
+        AclConfig acl = AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(ROOT);
+        single = new SingleServer(dir, LocalFixture.node().id(), acl);
+        store = new LocalStore(single.store);
+        awaitWakeUp().ignoreException(ApiException.class).until(() -> checks() != null);
+        agentToken = createToken("agent", "node \"n1\" { policy = \"write\" }");
+        serviceToken = createToken("app", "service \"web\" { policy = \"write\" }");
+        startAgent(agentToken);
+        awaitWakeUp().until(() -> state.nameProblem().isEmpty());
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        state.close();
+        single.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void changesDuringAnOutageReachTheCatalog(boolean restarts) throws Exception {
+        List.of("removed", "repaired", "replaced").forEach(id -> register(id, id));
+        state.setMaintenance(ALLOW_ALL, "repaired", true, "");
+        awaitChecks(
+                "removed passing",
+                "repaired passing",
+                "replaced passing",
+                "_service_maintenance:repaired critical");
+
+        isReachable = false;
+        state.removeService(ALLOW_ALL, "removed");
+        state.setMaintenance(ALLOW_ALL, "repaired", false, "");
+        state.removeService(ALLOW_ALL, "replaced");
+        register("replaced", "new");
+        if (restarts) {
+            state.close();
+            startAgent(agentToken);
+        }
+        // A restart discards a result that has never reached the catalog.
+        state.updateTtl(ALLOW_ALL, "new", HealthCheck.PASSING, "");
+        isReachable = true;
+
+        awaitChecks("repaired passing", "new passing");
+        assertThat(read(CatalogEndpoint.NODE_SERVICES, ROOT).path("Services"))
+                .map(service -> service.path("ID").asText())
+                .containsExactly("repaired", "replaced");
+        assertThat(rejections).isEmpty();
+        assertThat(read(CatalogEndpoint.NODE_SERVICES, agentToken).path("Services")).isEmpty();
+        assertThat(read(HealthEndpoint.NODE, agentToken).toString()).doesNotContain("web");
+    }
+
+    @Test
+    void reportsReadOnlyTokenEvenIfTheCatalogIsUpToDate() throws Exception {
+        register("web", "ttl");
+        awaitChecks("ttl passing");
+        String rules = "node \"n1\" { policy = \"read\" } service \"web\" { policy = \"read\" }";
+
+        state.close();
+        startAgent(createToken("dns", rules));
+
+        LocalFixture.await(
+                () -> assertThat(rejections.get(LocalTables.NODE)).contains("node:write"));
+        assertThat(state.checks().get("ttl").status()).isEqualTo(HealthCheck.PASSING);
+    }
+
+    private void startAgent(String token) {
+        ServerClient network =
+                request -> {
+                    if (!isReachable) {
+                        throw ApiException.noLeader();
+                    }
+                    return single.server.call(request);
+                };
+        state =
+                new LocalState(
+                        LocalFixture.config(Duration.ofMinutes(5)),
+                        LocalFixture.node(),
+                        store,
+                        new AgentTokenClient(network, () -> token),
+                        _ -> "",
+                        Clock.SYSTEM,
+                        Clock.SYSTEM,
+                        new SplittableRandom(1));
+        state.onRejections(all -> rejections = all);
+        state.load(LocalFixture.NO_DEFINITIONS);
+        state.startSync();
+    }
+
+    private void register(String id, String checkId) {
+        var checks = List.of(Checks.ttl(checkId, Duration.ofHours(1)));
+        state.addService(
+                ALLOW_ALL, service(id, "web").with(serviceToken, checks, Weights.DEFAULT), false);
+        state.updateTtl(ALLOW_ALL, checkId, HealthCheck.PASSING, "");
+    }
+
+    private void awaitChecks(String... expected) {
+        awaitWakeUp().untilAsserted(() -> assertThat(checks()).containsExactlyInAnyOrder(expected));
+    }
+
+    private List<String> checks() throws InterruptedException {
+        return read(HealthEndpoint.NODE, ROOT)
+                .valueStream()
+                .map(check -> check.path("CheckID").asText() + " " + check.path("Status").asText())
+                .filter(check -> !check.startsWith(HealthCheck.SERF_HEALTH))
+                .toList();
+    }
+
+    private JsonNode read(RpcRoute route, String token) throws InterruptedException {
+        return Json.tree(single.server.call(ServerRequest.of(route, "n1").withToken(token)).body());
+    }
+
+    private String createToken(String name, String rules) throws InterruptedException {
+        write("PUT /v1/acl/policy", Map.of("Name", name, "Rules", rules));
+        return write("PUT /v1/acl/token", Map.of("Policies", List.of(Map.of("Name", name))))
+                .path("SecretID")
+                .asText();
+    }
+
+    private JsonNode write(String route, Object body) throws InterruptedException {
+        var request = ServerRequest.of(ServerRoutes.find(route)).withBody(Json.write(body));
+        return Json.tree(single.server.call(request.withToken(ROOT)).body());
+    }
+}
