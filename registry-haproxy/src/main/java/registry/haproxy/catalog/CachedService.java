@@ -11,7 +11,6 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -72,7 +71,13 @@ final class CachedService {
     Map<String, HostAddresses> resolved = Map.of();
 
     /** The time of the first failed query since the last successful one, or null. */
-    @Nullable Instant queryFailingSince;
+    private @Nullable Instant queryFailingSince;
+
+    /** The time of the first successful query since the last failed one, or null. */
+    private @Nullable Instant querySucceedingSince;
+
+    /** The time of the last successful query at which {@link #isQueryStable} was true. */
+    private Instant lastStableQueryAt = Instant.MIN;
 
     private final boolean restored;
     private Map<Endpoint, KnownInstance> known = new LinkedHashMap<>();
@@ -256,6 +261,35 @@ final class CachedService {
     void recordFailure(String reason, Instant now) {
         error = reason;
         queryFailingSince = queryFailingSince == null ? now : queryFailingSince;
+        querySucceedingSince = null;
+    }
+
+    void recordSuccess(Instant now) {
+        queryFailingSince = null;
+        querySucceedingSince = requireNonNullElse(querySucceedingSince, now);
+        if (isQueryStable(now)) {
+            lastStableQueryAt = now;
+        }
+    }
+
+    private boolean isQueryStable(Instant now) {
+        return querySucceedingSince != null
+                && !now.isBefore(querySucceedingSince.plus(QUERY_GRACE_PERIOD));
+    }
+
+    /**
+     * Returns whether a service in this one's chain of backups has a healthy instance.
+     *
+     * <p>Its list is outdated once its query has failed for a whole grace period in which this
+     * service's query succeeded. Comparing only the current states would move traffic whenever the
+     * agent is unavailable, because the two queries fail and recover at different times.
+     */
+    boolean canFailOverTo(CachedService backup, Instant now) {
+        Instant stableUntil = isQueryStable(now) ? now : lastStableQueryAt;
+        return backup.isKnown()
+                && backup.emptySince == null
+                && (backup.queryFailingSince == null
+                        || stableUntil.isBefore(backup.queryFailingSince.plus(QUERY_GRACE_PERIOD)));
     }
 
     boolean isKnown() {
@@ -284,25 +318,22 @@ final class CachedService {
     }
 
     /** Returns the candidates that {@code on_empty} allows, even if their drain time has passed. */
-    private Stream<KnownInstance> allowed(ServiceConfig config, Instant now) {
+    private Stream<KnownInstance> allowed(
+            ServiceConfig config, boolean hasHealthyBackup, Instant now) {
         Retention retention = config.retention();
         boolean keeps = emptySince != null && now.isBefore(emptySince.plus(retention.onEmpty()));
+        boolean dropsCritical = retention.dropsCritical() && hasHealthyBackup;
         return candidates(now)
                 .filter(instance ->
                         instance.leftAt == null
-                                || (keeps && !(instance.hasFailed && retention.dropsCritical())));
+                                || (keeps && !(instance.hasFailed && dropsCritical)));
     }
 
-    /** Returns the instances to serve, or an empty optional if they are not known yet. */
-    Optional<List<DesiredServer>> instances(ServiceConfig config, Instant now) {
-        return isKnown() ? Optional.of(view(config, now).instances()) : Optional.empty();
-    }
-
-    DesiredState.View view(ServiceConfig config, Instant now) {
+    DesiredState.View view(ServiceConfig config, boolean hasHealthyBackup, Instant now) {
         List<DesiredServer> instances = new ArrayList<>();
         Set<Endpoint> drained = new HashSet<>();
         boolean stale = false;
-        for (KnownInstance instance : allowed(config, now).toList()) {
+        for (KnownInstance instance : allowed(config, hasHealthyBackup, now).toList()) {
             if (instance.hasDrained(config, now)) {
                 drained.add(instance.server.endpoint());
             } else {
@@ -331,13 +362,13 @@ final class CachedService {
                 stale);
     }
 
-    Saved save(Instant now) {
+    Saved save(boolean hasHealthyBackup, Instant now) {
         Map<String, List<String>> addresses = new HashMap<>();
         resolved.forEach((host, known) ->
                 addresses.put(
                         host, known.current().stream().map(InetAddress::getHostAddress).toList()));
         List<SavedInstance> instances =
-                (service == null ? candidates(now) : allowed(service, now))
+                (service == null ? candidates(now) : allowed(service, hasHealthyBackup, now))
                         .filter(instance -> !isMissingWithoutDataLoss(instance))
                         .filter(instance -> instance.leftAt == null || !instance.server.draining())
                         .map(CachedService::save)

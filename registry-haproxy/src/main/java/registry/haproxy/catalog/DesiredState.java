@@ -7,6 +7,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -176,7 +177,7 @@ public final class DesiredState {
 
     /** Ends a series of failures. An applied response does not, because it may be incomplete. */
     synchronized void recordSuccess(ServiceConfig service) {
-        entryFor(service).queryFailingSince = null;
+        entryFor(service).recordSuccess(clock.now());
     }
 
     /**
@@ -184,7 +185,7 @@ public final class DesiredState {
      * and an empty list if there are none.
      */
     synchronized Optional<List<DesiredServer>> instances(ServiceConfig service) {
-        return entryFor(service).instances(service, clock.now());
+        return Optional.of(view(service)).filter(View::isKnown).map(View::instances);
     }
 
     /**
@@ -225,11 +226,34 @@ public final class DesiredState {
     }
 
     public synchronized View view(ServiceConfig service) {
-        return entryFor(service).view(service, clock.now());
+        CachedService cached = entryFor(service);
+        return cached.view(service, hasHealthyBackup(cached), clock.now());
+    }
+
+    @GuardedBy("this")
+    private boolean hasHealthyBackup(CachedService primary) {
+        CachedService backup = backupOf(primary);
+        // During an edit, entries of the old and the new configuration can form a cycle.
+        for (int steps = 0; backup != null && steps < services.size(); steps++) {
+            if (primary.canFailOverTo(backup, clock.now())) {
+                return true;
+            }
+            backup = backupOf(backup);
+        }
+        return false;
+    }
+
+    @GuardedBy("this")
+    private @Nullable CachedService backupOf(CachedService cached) {
+        return cached.service == null ? null : services.get(cached.service.failover().standby());
     }
 
     /** Returns a consistent snapshot of several services. */
     public synchronized List<View> views(List<ServiceConfig> wanted) {
+        // Each link of a backup chain needs an entry that has the current configuration.
+        for (ServiceConfig service : wanted) {
+            services.putIfAbsent(service.key(), entryFor(service));
+        }
         return wanted.stream().map(this::view).toList();
     }
 
@@ -241,13 +265,15 @@ public final class DesiredState {
     }
 
     private synchronized Saved snapshot() {
-        return new Saved(
-                services.entrySet().stream()
-                        .filter(entry -> entry.getValue().isKnown())
-                        .map(entry ->
-                                new SavedService(
-                                        entry.getKey(), entry.getValue().save(clock.now())))
-                        .toList());
+        List<SavedService> saved = new ArrayList<>();
+        for (var entry : services.entrySet()) {
+            CachedService cached = entry.getValue();
+            if (cached.isKnown()) {
+                CachedService.Saved state = cached.save(hasHealthyBackup(cached), clock.now());
+                saved.add(new SavedService(entry.getKey(), state));
+            }
+        }
+        return new Saved(saved);
     }
 
     /**

@@ -306,8 +306,8 @@ public record ControllerConfig(
      * The periods for which instances stay in use after they are no longer selected.
      *
      * @param onEmpty how long the last known instances are kept when no instance is healthy
-     * @param dropsCritical whether {@code onEmpty} excludes the instances that have failed a check,
-     *     so that the backup takes over
+     * @param dropsCritical whether {@code onEmpty} excludes the instances that have failed a check
+     *     while the backup is healthy
      */
     public record Retention(Duration onEmpty, boolean dropsCritical, Duration drain) {}
 

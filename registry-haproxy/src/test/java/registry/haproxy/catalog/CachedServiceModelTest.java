@@ -54,7 +54,7 @@ class CachedServiceModelTest {
                     backup: dc2                 | 1000000 | false
                     backup: dc2, on_empty: keep | 1000000 | true
                     """)
-    void servesSameInstancesAsModel(String settings, int keepSeconds, boolean keepsCritical) {
+    void servesSameInstancesAsModel(String settings, int keepSeconds, boolean ignoresBackup) {
         String text = "services: {web: {bind: ':80', " + settings + "}}";
         ServiceConfig config = ConfigReader.parse(Path.of("/in.yaml"), text).services().getFirst();
         var random = new SplittableRandom(SEED);
@@ -76,11 +76,14 @@ class CachedServiceModelTest {
                 for (int read = 0; read < 2; read++) {
                     now += read * DELAY_SECONDS[random.nextInt(DELAY_SECONDS.length)];
                     Instant time = Instant.ofEpochSecond(now);
+                    boolean hasHealthyBackup = random.nextBoolean();
+                    boolean keepsCritical = ignoresBackup || !hasHealthyBackup;
                     List<DesiredServer> expected = expected(now, keepSeconds, keepsCritical);
-                    assertServes(cached.view(config, time), expected, now);
+                    assertServes(cached.view(config, hasHealthyBackup, time), expected, now);
                     expected.removeIf(server -> !survivesRestart(server));
-                    CachedService restarted = CachedService.restore(cached.save(time));
-                    assertServes(restarted.view(config, time), expected, now);
+                    CachedService restarted =
+                            CachedService.restore(cached.save(hasHealthyBackup, time));
+                    assertServes(restarted.view(config, hasHealthyBackup, time), expected, now);
                 }
             }
         }

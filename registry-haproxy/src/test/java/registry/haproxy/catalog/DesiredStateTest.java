@@ -412,7 +412,7 @@ class DesiredStateTest {
     }
 
     @Test
-    void onlyLastServiceOfBackupChainKeepsCriticalInstances() {
+    void dropsCriticalInstancesOnlyForHealthyBackup() {
         String text =
                 """
                 frontends: {f: {bind: ":80"}}
@@ -435,7 +435,50 @@ class DesiredStateTest {
         assertThat(state.views(services))
                 .filteredOn(view -> !view.instances().isEmpty())
                 .extracting(view -> view.service().key())
-                .containsExactly("web-dc2", "explicit", "f:t:NAME.org:web:dc2");
+                .containsExactly(
+                        "near",
+                        "web",
+                        "web-dc2",
+                        "explicit",
+                        "f:t:NAME.org:web",
+                        "f:t:NAME.org:web:dc2");
+
+        services.stream()
+                .filter(service -> service.key().endsWith("dc2"))
+                .forEach(service -> state.applyResponse(service, passing(2), 9));
+
+        assertThat(state.views(services))
+                .filteredOn(view -> !view.instances().isEmpty())
+                .extracting(view -> view.service().key())
+                .containsExactly("web-dc2", "explicit", "dropping-dc2", "f:t:NAME.org:web:dc2");
+    }
+
+    @Test
+    void keepsCriticalInstancesWhileEditSwapsServiceAndBackup() {
+        ServiceConfig before = service("web", "backup: shop\n  shop: {}");
+        ServiceConfig after = service("shop", "backup: web\n  web: {}");
+        DesiredState state = open();
+        state.applyResponse(before, passing(1), 7);
+        state.applyResponse(before, failing(1), 8);
+        state.applyResponse(after, NONE, 8);
+
+        assertThat(state.instances(before)).contains(passing(1).instances());
+    }
+
+    @Test
+    void savedListAtEndOfBackupChainCountsAfterRestart() throws IOException {
+        String text = "services: {near: {bind: ':80', backup: web}, web: {backup: dc2}}";
+        List<ServiceConfig> chain = ConfigReader.parse(Path.of("/in.yaml"), text).services();
+        DesiredState state = open();
+        state.applyResponse(chain.get(0), passing(1), 7);
+        state.applyResponse(chain.get(1), NONE, 7);
+        state.applyResponse(chain.get(2), passing(2), 7);
+        state.save();
+
+        DesiredState restarted = open();
+        restarted.applyResponse(chain.getFirst(), failing(1), 8);
+
+        assertThat(restarted.views(chain).getFirst().instances()).isEmpty();
     }
 
     /**
