@@ -194,7 +194,7 @@ public record CheckPolicy(
                 + (value instanceof Duration time ? ConfigLines.millis(time) : value);
     }
 
-    private static boolean hasOption(String options, String regex) {
+    static boolean hasOption(String options, String regex) {
         return options.matches(".* " + regex + "( .*)?");
     }
 

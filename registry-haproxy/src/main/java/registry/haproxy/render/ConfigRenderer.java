@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.common.util.Sha256;
 import registry.haproxy.catalog.Endpoint;
@@ -45,6 +47,9 @@ public final class ConfigRenderer {
 
     private static final String FRONTENDS = "@frontends";
 
+    /** A comment that marks the position of the generated servers among the user's lines. */
+    private static final String SERVERS_MARKER = "#\0\n";
+
     /** The template that is used if none is configured. */
     private static final ConfigTemplate DEFAULT_TEMPLATE =
             new ConfigTemplate("\nglobal\n@global\n\ndefaults\n@defaults\n@frontends");
@@ -61,6 +66,9 @@ public final class ConfigRenderer {
     private final Map<String, BackendSection> sections = new HashMap<>();
 
     private final Map<String, CheckPolicy> checks = new HashMap<>();
+
+    /** The user's {@code default-server} options that precede each service's generated servers. */
+    private final Map<String, String> inheritedOptions = new HashMap<>();
 
     private Map<String, Integer> cachedSlots = Map.of();
     private @Nullable Structure cached;
@@ -91,7 +99,10 @@ public final class ConfigRenderer {
         Map<String, String> directives = template.serviceDirectives();
         Set<String> generated = new HashSet<>();
         services.forEach((key, service) -> {
-            var section = BackendSection.of(settings.getOrDefault(key, ""));
+            String lines = settings.getOrDefault(key, "");
+            var section = BackendSection.of(lines);
+            String beforeServers = lines.split(SERVERS_MARKER, 2)[0];
+            inheritedOptions.put(key, BackendSection.of(beforeServers).defaultServerOptions());
             boolean isGenerated = "backend".equals(directives.get(key));
             sections.put(key, section);
             checks.put(key, CheckPolicy.of(service, section, isGenerated));
@@ -118,7 +129,9 @@ public final class ConfigRenderer {
             case "backend" -> {
                 backendHeader(out, service(key));
                 out.addAll(service(key).backend());
+                out.addVerbatim(SERVERS_MARKER);
             }
+            case "servers" -> out.addVerbatim(SERVERS_MARKER);
             default -> {}
         }
         return out.toString();
@@ -335,6 +348,7 @@ public final class ConfigRenderer {
 
     private void servers(ConfigLines out, ServiceConfig service) {
         global.loadState(out);
+        switchAutomaticSni(out, service, false);
         out.addVerbatim(Structure.placeholder(service.key()));
         if (hasReserve(service)) {
             out.add(
@@ -345,6 +359,8 @@ public final class ConfigRenderer {
                                     RESERVE_ID,
                                     options(service)));
         }
+        // The user's own servers can follow.
+        switchAutomaticSni(out, service, true);
         if (service.failover().standby() != null) {
             out.add(
                     "server %s %s backup id %d"
@@ -352,6 +368,30 @@ public final class ConfigRenderer {
                                     service.failover().backup(),
                                     global.internalAddress(service.failover().standby()),
                                     BACKUP_ID));
+        }
+    }
+
+    /**
+     * Switches automatic SNI for the servers that follow, unless the user has configured it.
+     *
+     * <p>HAProxy 3.3 and later send the {@code Host} header as SNI by default, and then require
+     * that name in the instance's certificate. HAProxy evaluates the version itself, so that the
+     * file is already correct when HAProxy is upgraded.
+     */
+    private void switchAutomaticSni(ConfigLines out, ServiceConfig service, boolean enabled) {
+        if (service.servers().tls() == null) {
+            return;
+        }
+        String inherited = inheritedOptions.getOrDefault(service.key(), "");
+        String options =
+                Stream.of("sni-auto", "check-sni-auto")
+                        .filter(option -> !CheckPolicy.hasOption(inherited, "(no-)?" + option))
+                        .map(option -> (enabled ? " " : " no-") + option)
+                        .collect(Collectors.joining());
+        if (!options.isEmpty()) {
+            out.addVerbatim(".if version_atleast(3.3)\n");
+            out.add("default-server" + options);
+            out.addVerbatim(".endif\n");
         }
     }
 }
