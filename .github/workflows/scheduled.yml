@@ -81,6 +81,39 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y jq maven
       - run: make images-test
 
+  haproxy:
+    name: HAProxy 3.4
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      # No Debian release has HAProxy 3.4. This image has the package sources of unstable and experimental.
+      image: debian:experimental
+      options: --privileged --init
+    steps:
+      - name: Install HAProxy and the build tools
+        run: >
+          apt-get update && apt-get install -y --no-install-recommends
+          'haproxy=3.4.*' ca-certificates curl git make maven procps python3
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@b6effb05e454b25005698d916606bdc6ffcbf961 # v5.7.0
+        with:
+          distribution: temurin
+          java-version: 25
+          check-latest: true
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sh dev/install/test-programs.sh && make build
+      - name: Run the HAProxy tests
+        run: >
+          python3 dev/test/test-step.py haproxy mvn -q -pl scenario-tests,it-tests -am verify
+          -Dtest='registry/haproxy/**/*Test' -Dit.test='registry/it/haproxy/*IT'
+      - if: failure()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: logs-haproxy
+          path: target/test-reports
+
   kubernetes:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
