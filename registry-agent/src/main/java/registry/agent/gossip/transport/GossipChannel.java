@@ -1,7 +1,9 @@
 package registry.agent.gossip.transport;
 
 import java.util.UUID;
+import org.jgroups.Global;
 import org.jgroups.JChannel;
+import org.jgroups.Version;
 import org.jgroups.stack.Protocol;
 import registry.agent.gossip.encryption.GossipSockets;
 
@@ -14,6 +16,13 @@ import registry.agent.gossip.encryption.GossipSockets;
  */
 public final class GossipChannel extends JChannel {
     public static final String CLUSTER = "registry";
+
+    static {
+        // By default, JGroups rejects connections from its other minor versions, which would break
+        // a rolling upgrade. GossipTcp does not use the message format that this check protects.
+        System.setProperty(Global.VERSION_CHECK, "false");
+        Version.initConfig();
+    }
 
     /**
      * Creates a channel that is not connected yet.

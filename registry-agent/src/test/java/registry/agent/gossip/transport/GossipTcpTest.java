@@ -1,5 +1,6 @@
 package registry.agent.gossip.transport;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.gossip.TestNode.LOOPBACK;
@@ -13,6 +14,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -28,11 +30,33 @@ import org.jgroups.util.ByteArrayDataOutputStream;
 import org.jgroups.util.SizeStreamable;
 import org.jgroups.util.Util;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.gossip.TestNode;
 import registry.agent.gossip.encryption.GossipSockets;
 
 @SuppressWarnings("NonAtomicVolatileUpdate") // The test only compares the count with zero.
 class GossipTcpTest {
+    /** The bytes are written by hand, so that the test fails if JGroups changes its framing. */
+    @ParameterizedTest
+    @CsvSource({"5, 4", "5, 5", "5, 6", "6, 0"})
+    void acceptsMessageFromAnyJgroupsVersion(int major, int minor) throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        var received = new CompletableFuture<Address>();
+        ByteBuffer bytes = ByteBuffer.allocate(36);
+        // The connection header: cookie, version, address length and address.
+        bytes.put("bela".getBytes(US_ASCII)).putShort(Version.encode(major, minor, 0));
+        bytes.putShort((short) 7).put(new byte[] {4, 10, 9, 0, 1}).putShort((short) 8301);
+        // The message: length, process ID and payload.
+        bytes.putInt(17).putLong(1).putLong(2).put((byte) 0);
+        try (var _ = open(address, received);
+                var peer = new Socket(address.getAddress(), address.getPort())) {
+            peer.getOutputStream().write(bytes.array());
+            await().until(received::isDone);
+            assertThat(received).isCompletedWithValue(new org.jgroups.util.UUID(1, 2));
+        }
+    }
+
     /**
      * When a host loses power, its connections stay open at the other end. Once the stale
      * connection is closed, a new process at the same address must be able to connect.
