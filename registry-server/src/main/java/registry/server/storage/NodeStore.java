@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.Cache;
 import org.rocksdb.Checkpoint;
+import org.rocksdb.ChecksumType;
 import org.rocksdb.ColumnFamilyDescriptor;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ColumnFamilyOptions;
@@ -236,13 +237,17 @@ public class NodeStore implements AutoCloseable {
     }
 
     private ColumnFamilyOptions familyOptions(long memtableBytes) {
+        // RocksDB's defaults change between versions. After a rollback, the previous release would
+        // report a table file in a newer format as corrupt.
+        var tableFormat =
+                new BlockBasedTableConfig().setFormatVersion(7).setChecksumType(ChecksumType.kXXH3);
         return new ColumnFamilyOptions()
                 .setWriteBufferSize(memtableBytes)
                 // Compression is not worthwhile, because log entries are deleted once snapshots
                 // cover them. Using the same setting on all levels also lets RocksDB move
                 // non-overlapping files down without rewriting them.
                 .setCompressionType(CompressionType.NO_COMPRESSION)
-                .setTableFormatConfig(new BlockBasedTableConfig().setBlockCache(cache));
+                .setTableFormatConfig(tableFormat.setBlockCache(cache));
     }
 
     private static DBOptions databaseOptions() {

@@ -1,5 +1,6 @@
 package registry.server.storage;
 
+import static java.nio.ByteOrder.LITTLE_ENDIAN;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -9,6 +10,7 @@ import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import java.io.File;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,6 +62,24 @@ class NodeStoreTest {
         assertThatThrownBy(() -> NodeStore.open(tmp))
                 .isInstanceOf(DamagedDatabaseException.class)
                 .hasMessageEndingWith("is missing column family \"local\"");
+    }
+
+    /** After a rollback, the previous release must be able to read the table files. */
+    @ParameterizedTest
+    @ValueSource(strings = {NodeStore.LOCAL, NodeStore.LOG, NodeStore.META})
+    void tableFormatIsStable(String family) throws Exception {
+        try (NodeStore store = NodeStore.open(tmp);
+                var flush = new FlushOptions().setWaitForFlush(true)) {
+            put(store, family, "k", "v", true);
+            store.db().flush(flush, store.family(family));
+            var table = store.db().getLiveFilesMetaData().getFirst();
+            byte[] file = Files.readAllBytes(Path.of(table.path(), table.fileName()));
+
+            // The layout of the footer is described in RocksDB's table/format.cc.
+            var footer = ByteBuffer.wrap(file).slice(file.length - 53, 53).order(LITTLE_ENDIAN);
+            assertThat(footer.get(0)).as("checksum type").isEqualTo((byte) 4);
+            assertThat(footer.getInt(41)).as("format version").isEqualTo(7);
+        }
     }
 
     /** A JRaft thread may try to store a vote after the server has stopped. */
