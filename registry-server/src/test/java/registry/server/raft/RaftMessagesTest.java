@@ -47,4 +47,15 @@ class RaftMessagesTest {
             assertThat(RaftMessages.typeNumber(byNumber.get(i))).isEqualTo((byte) i);
         }
     }
+
+    @Test
+    void acceptsFieldOfLaterJraftVersion() throws Exception {
+        // The type number, term = 7, granted = true, and the unknown field 15.
+        byte[] reply = {3, 0x08, 7, 0x10, 1, 0x78, 1};
+
+        var vote = (RequestVoteResponse) RaftMessages.decodeReply(reply);
+
+        assertThat(vote.getTerm()).isEqualTo(7);
+        assertThat(vote.getGranted()).isTrue();
+    }
 }
