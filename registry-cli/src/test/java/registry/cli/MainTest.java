@@ -212,6 +212,17 @@ class MainTest {
     }
 
     @Test
+    void suggestsDevModeAndSetupOnlyIfAgentHasNoArguments() {
+        var bare = line.run("agent");
+        assertThat(bare.code()).isEqualTo(1);
+        assertThat(bare.err())
+                .startsWith("==> data_dir cannot be empty\n")
+                .contains("registry agent -dev", "registry setup");
+
+        check(line.run("agent", "-bind=127.0.0.1"), 1, "", "==> data_dir cannot be empty\n");
+    }
+
+    @Test
     void everyCommandHasSpecAndAction() {
         assertThat(Main.COMMANDS.names())
                 .filteredOn(name -> !Main.COMMANDS.isGroup(name))

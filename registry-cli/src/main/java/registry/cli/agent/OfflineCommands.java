@@ -29,6 +29,11 @@ import registry.common.cli.Flags;
  */
 public final class OfflineCommands {
     private static final String VERSION_PREFIX = "Consul v";
+    private static final String GETTING_STARTED =
+            """
+            To start a development agent: registry agent -dev
+            To configure this host for production: registry setup -help\
+            """;
 
     /** EX_CONFIG from sysexits.h. The systemd unit does not restart the agent after this code. */
     private static final int EXIT_NOT_CONFIGURED = 78;
@@ -50,7 +55,8 @@ public final class OfflineCommands {
         } catch (NotConfiguredException e) {
             throw new CommandException("==> " + e.getMessage(), EXIT_NOT_CONFIGURED);
         } catch (ConfigException e) {
-            throw new CommandException("==> " + e.getMessage());
+            String advice = flags.given().isEmpty() ? "\n" + GETTING_STARTED : "";
+            throw new CommandException("==> " + e.getMessage() + advice);
         }
     }
 
