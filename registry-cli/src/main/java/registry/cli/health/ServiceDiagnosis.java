@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HealthChange;
@@ -67,8 +68,7 @@ record ServiceDiagnosis(
                 otherProblems.addAll(HealthFormatter.advice(problem));
             }
         }
-        changes(entry == null ? List.of() : entry.causes())
-                .forEach(text -> lines.add(Line.indented(text)));
+        changes(entry).forEach(text -> lines.add(Line.indented(text)));
         for (HaproxyReport report : reports) {
             for (Backend backend : backends(report)) {
                 boolean isExplained = explainsDownServers(report, backend);
@@ -99,13 +99,18 @@ record ServiceDiagnosis(
      * Returns the changes that may explain a failing check. If no check is failing, returns the
      * last change of an instance, and the last changes of the service's state.
      */
-    private List<String> changes(List<Cause> causes) {
-        if (!causes.isEmpty()) {
-            return earlierChanges(causes.get(0));
+    private List<String> changes(@Nullable ServiceState entry) {
+        if (entry != null && !entry.causes().isEmpty()) {
+            return earlierChanges(entry.causes().getFirst());
         }
+        // The history is read after the summary. Omit a check that failed in between, because it
+        // would contradict the heading.
+        boolean allPassing =
+                entry != null && entry.instances() > 0 && entry.healthy() == entry.instances();
         return Stream.concat(
                         serviceChanges.stream()
                                 .filter(change -> !isStateChange(change))
+                                .dropWhile(change -> allPassing && isCheckFailure(change))
                                 .limit(1)
                                 .map(change -> "last change: " + formatter.change(change)),
                         serviceChanges.stream()
@@ -113,6 +118,12 @@ record ServiceDiagnosis(
                                 .limit(MAX_STATE_CHANGES)
                                 .map(change -> "history: " + formatter.change(change)))
                 .toList();
+    }
+
+    private static boolean isCheckFailure(HealthChange change) {
+        return !change.checkId().isEmpty()
+                && !change.to().isEmpty()
+                && !change.to().equals(HealthCheck.PASSING);
     }
 
     private static boolean isStateChange(HealthChange change) {

@@ -150,6 +150,26 @@ class ServiceDiagnosisTest {
                 .contains("check serfHealth is passing but flapping");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "2, http, critical, check http changed to passing on n1",
+        "2, http, warning, check http changed to passing on n1",
+        "1, http, critical, check http changed to critical on n2",
+        "2, http, passing, check http changed to passing on n2",
+        "2, http, '', check http was removed on n2",
+        "2, '', critical, web-2 was registered on n2"
+    })
+    void omitsCheckFailureThatIsNewerThanSummary(
+            int healthy, String check, String to, String expected) {
+        String web = "{\"Name\":\"web\",\"Healthy\":%d,\"Instances\":2}".formatted(healthy);
+        JsonNode changes =
+                list(
+                        change("02:55:10.000", "n2", check, "", to, ""),
+                        change("02:50:00.000", "n1", "http", "critical", "passing", ""));
+
+        assertThat(why(summary("", web), changes).get(1)).startsWith("  last change: " + expected);
+    }
+
     @Test
     void explainsServiceWithoutInstances() {
         JsonNode gone = list(change("02:55:00.000", "n2", "", "passing", "", ""));
