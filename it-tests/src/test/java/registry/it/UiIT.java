@@ -190,6 +190,7 @@ final class UiIT {
 
         browser.awaitText("h1", "Cluster is healthy");
         browser.awaitTexts(".total-value", "4", "4", "2", "1", "0", "–", "0");
+        browser.awaitText(".total:has(.passing)", "All available");
         browser.awaitTexts(".routine summary .subject", "3 instances registered");
         browser.click(".routine summary", "");
         browser.awaitTexts(".routine li .subject a", "batch-3", "batch-2", "batch-1");
@@ -291,6 +292,12 @@ final class UiIT {
         browser.awaitText("h1", "Sessions");
 
         assertThat(browser.texts("a, button")).isNotEmpty().noneMatch(text -> text.contains("Doc"));
+    }
+
+    @Test
+    void dnsCommandQueriesTheLocalAgent() {
+        open("#/services/steady");
+        browser.awaitText(".commands code", "dig @127.0.0.1 -p 8600 steady.service.consul SRV");
     }
 
     /** A load balancer could send these requests to another agent than the one of the page. */

@@ -171,6 +171,7 @@ final class UiProblemsIT {
         assertThat(color("h1 .status")).isNotEqualTo(gray);
         assertThat(color(".problem:last-child .status")).isEqualTo(gray);
         assertThat(color(".total .status")).isEqualTo(gray);
+        browser.awaitText(".total[href='#/cluster']:has(.unknown)", "Health unknown");
     }
 
     @Test

@@ -121,12 +121,10 @@ function Totals({summary}) {
     const instances = PassingInstances < Instances
         ? shortfall(Instances - PassingInstances, 'not passing')
         : allClear;
-    const servers = {
-        status: serversHealth().status,
-        detail: HealthyServers < Servers
-            ? `${Servers - HealthyServers} unavailable`
-            : 'All available',
-    };
+    const allAvailable = summary.Leader ? {status: 'passing', detail: 'All available'} : allClear;
+    const servers = HealthyServers < Servers
+        ? {status: serversHealth().status, detail: `${Servers - HealthyServers} unavailable`}
+        : allAvailable;
     return html`
         <div class="totals">
             <${Total} label="Services" href="#/services" value=${summary.Services}

@@ -73,7 +73,7 @@ function commands(name) {
     const host = [name, 'service', remoteDatacenter, config.domain].filter(Boolean).join('.');
     return [
         `registry why ${flag}${shellArgument(name)}`,
-        `dig ${shellArgument(host, '-q')} SRV`,
+        `dig @127.0.0.1 -p 8600 ${shellArgument(host, '-q')} SRV`,
         curlCommand(absoluteUrl(`${instancesPath(name)}?passing`).href),
     ];
 }
