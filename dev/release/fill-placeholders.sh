@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes README.md, docs/ and the Compose example in the current directory refer to a published release. A later run
-# replaces the values of an earlier one. Fails if a placeholder remains.
+# Makes README.md, docs/ and deploy/ in the current directory refer to a published release. A later run replaces the
+# values of an earlier one. Fails if a placeholder remains.
 #   dev/release/fill-placeholders.sh OWNER/REPOSITORY VERSION TEST_KIT_GROUP_ID
 set -euo pipefail
 repository=$1 version=$2 group=$3
@@ -30,8 +30,10 @@ find README.md docs -name '*.md' -exec sed -i -E -z \
 
 sed -i -E -e '/pull_policy: never/d' \
     -e "s,:-[^}]*(registry-(agent|haproxy))[^}]*\},:-$images/\1:$version}," deploy/compose/compose.yaml
+sed -i -E -e '/^# Replace OWNER/d' -e "s,(newName:) .*,\1 $images/registry-agent," -e "s,(newTag:) .*,\1 $version," \
+    deploy/kubernetes/kustomization.yaml
 
-if grep -rnwI OWNER README.md CHANGELOG.md docs >&2; then
+if grep -rnwI OWNER README.md CHANGELOG.md deploy docs >&2; then
     echo "failed to fill in the placeholders in the lines above: add a rule to dev/release/fill-placeholders.sh" >&2
     exit 1
 fi

@@ -29,7 +29,8 @@ class LauncherIT {
             "Consul v1\\.9\\.8\n"
                     + "Protocol 2 spoken by default, understands 2 to 3"
                     + " \\(agent will automatically use protocol >2 when speaking to compatible agents\\)\n"
-                    + "registry [0-9]+\\.[0-9]+\\.[0-9]+(-SNAPSHOT)?\\+[0-9a-f]{10,}(-dirty)?\n\n";
+                    + "registry [0-9]+\\.[0-9]+\\.[0-9]+(-SNAPSHOT|-rc\\.[0-9]+)?"
+                    + "\\+[0-9a-f]{10,}(-dirty)?\n\n";
 
     @TempDir Path dir;
 

@@ -166,6 +166,10 @@ final class PublishScriptTest {
                 .contains(
                         "ghcr.io/acme/registry-agent:1.2.0", "ghcr.io/acme/registry-haproxy:1.2.0")
                 .doesNotContain("pull_policy");
+        assertThat(directory.resolve("deploy/kubernetes/kustomization.yaml"))
+                .content()
+                .contains("newName: ghcr.io/acme/registry-agent\n", "newTag: 1.2.0\n")
+                .doesNotContain("OWNER");
         assertThat(directory.resolve("docs/guides/containers.md"))
                 .content()
                 .contains("ghcr.io/acme/registry-agent", "downloads the published images");
