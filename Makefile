@@ -54,7 +54,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz mutation dist install-test-kit packages packages-test images images-test kubernetes-test release clean
+.PHONY: help build run test verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak soak-unit soak-integration fuzz mutation dist install-test-kit packages packages-test images images-test kubernetes-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -131,16 +131,23 @@ it: test-programs build ## run the integration tests against target/registry
 	@$(if $(T),:,echo "running the integration tests: about 15 minutes on two cores")
 	@$(INTEGRATION) $(NO_UNIT_TESTS) $(IT)
 
-soak: test-programs build ## run the long randomized tests, the slowest scenarios and the busy site
+# The scheduled workflow runs `soak-unit`, `soak-integration` and `fuzz` as separate jobs.
+soak: ## run the long randomized tests, the slowest scenarios and the busy site
+	@$(MAKE) -s -j1 soak-unit soak-integration SEED=$(SEED)
+	@$(if $(T),:,$(FUZZ))
+
+soak-unit: test-programs build
+	@echo "SEED=$(SEED)"
+	@# The simulations run long enough for the C2 compiler to pay off.
+	@$(MVN) -pl registry-cli,scenario-tests -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
+
+soak-integration: test-programs build
 	@sh dev/install/test-programs.sh soak
 	@echo "SEED=$(SEED)"
 	@sh dev/install/earlier.sh target/earlier
-	@# The simulations run long enough for the C2 compiler to pay off.
-	@$(MVN) -pl registry-cli,scenario-tests -am test -Dtest.forks=4 -Dtest.compilerLevel=4 $(SOAK) $(TEST)
 	@# One class runs at a time, because the load of one would make another miss its deadlines.
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) -Dit.forks=1 $(SOAK) $(IT)
 	@$(if $(T),:,dev/bench/bench-site.py --short)
-	@$(if $(T),:,$(FUZZ))
 
 fuzz: build ## fuzz the decoders with Jazzer; part of soak
 	@echo "SEED=$(SEED)"
@@ -221,4 +228,4 @@ kubernetes-test: ## test the Kubernetes manifests on a disposable cluster: TEST_
 	@dev/test/kubernetes-test.py '$(TEST_CONTEXT)' '$(TEST_IMAGE)' $(subst $(comma), ,$(T))
 
 clean: ## remove all build output
-	@rm -rf target $(addsuffix /target,$(MODULES) scenario-tests it-tests test-kit it-tests/interop it-tests/interop/java)
+	@rm -rf target $(addsuffix /target,$(MODULES) scenario-tests it-tests test-kit it-tests/interop it-tests/interop/*)

@@ -15,17 +15,20 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {debian: 13, command: make soak MINUTES=3}
+          # As one job, `make soak` could exceed GitHub's limit of six hours.
+          - {debian: 13, command: make soak-unit MINUTES=3}
+          - {debian: 13, command: make soak-integration MINUTES=3}
           - {debian: 13, command: make fuzz MINUTES=20}
           # dev/test/interop.sh downloads packages by their names in Debian 12.
           - {debian: 12, command: make interop}
           - {debian: 12, command: make interop INTEROP_OVER=acl}
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 350
     container:
       image: debian:${{ matrix.debian }}
       # Without --init, nothing reaps orphaned processes, and the tests would consider killed ones alive.
-      options: --privileged --init
+      # Without the host's /dev, the container would not see the loop devices that the tests add.
+      options: --privileged --init --volume /dev:/dev
     steps:
       - name: Install the build tools
         run: >
@@ -55,7 +58,7 @@ jobs:
           restore-keys: maven-scheduled-${{ strategy.job-index }}-
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ${{ matrix.command }}
-      - if: failure()
+      - if: failure() || cancelled()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: logs-${{ strategy.job-index }}

@@ -22,7 +22,8 @@ jobs:
     container:
       image: debian:13
       # Without --init, nothing reaps orphaned processes, and the tests would consider killed ones alive.
-      options: --privileged --init
+      # Without the host's /dev, the container would not see the loop devices that the tests add.
+      options: --privileged --init --volume /dev:/dev
     steps:
       - name: Install the build tools
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git make maven python3

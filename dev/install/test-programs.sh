@@ -7,6 +7,7 @@ PATH=$PATH:/usr/sbin:/sbin
 
 # Each entry is PROGRAM=DEBIAN_PACKAGE. PROGRAM is a command or the absolute path of a file.
 required='
+    /usr/bin/kill=procps
     /usr/include/dlfcn.h=libc6-dev
     cc=gcc
     certbot=certbot

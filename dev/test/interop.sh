@@ -342,10 +342,12 @@ client() {
             conda terraform-provider-consul >/dev/null && program=$(conda terraform) || { missing "$1"; return; }
             report "$1" bash "$CLIENTS/terraform.sh" "$program" "$WORK/conda/terraform-provider-consul/plugins" "$RUN" ;;
         dnsmasq)
-            files=$(debian dnsmasq-base) && libraries=$(libraries libnetfilter-conntrack3 libnfnetlink0 libmnl0) || { missing "$1"; return; }
+            files=$(debian dnsmasq-base) && libraries=$(libraries libnetfilter-conntrack3 libnfnetlink0 libmnl0 \
+                libnftables1 libnftnl11 libjansson4 libxtables12) || { missing "$1"; return; }
             report "$1" env LD_LIBRARY_PATH="$libraries" bash "$CLIENTS/forwarder.sh" dnsmasq "$files/usr/sbin/dnsmasq" "$RUN" ;;
         unbound)
-            files=$(debian unbound) && libraries=$(libraries libevent-2.1-7 libprotobuf-c1 libnghttp2-14) || { missing "$1"; return; }
+            files=$(debian unbound) && libraries=$(libraries libevent-2.1-7 libprotobuf-c1 libnghttp2-14 libpython3.11) ||
+                { missing "$1"; return; }
             report "$1" env LD_LIBRARY_PATH="$libraries" bash "$CLIENTS/forwarder.sh" unbound "$files/usr/sbin/unbound" "$RUN" ;;
         haproxy)
             command -v haproxy >/dev/null || { missing "$1"; return; }
