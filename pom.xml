@@ -55,7 +55,6 @@
     <javalin.version>7.2.3</javalin.version>
     <jetty.version>12.1.14</jetty.version>
     <jgroups.version>5.5.7.Final</jgroups.version>
-    <jmh.version>1.37</jmh.version>
     <jraft.version>1.4.1</jraft.version>
     <json-schema-validator.version>1.5.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -328,16 +327,6 @@
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit-junit6</artifactId>
         <version>${archunit.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.openjdk.jmh</groupId>
-        <artifactId>jmh-core</artifactId>
-        <version>${jmh.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.openjdk.jmh</groupId>
-        <artifactId>jmh-generator-annprocess</artifactId>
-        <version>${jmh.version}</version>
       </dependency>
     </dependencies>
   </dependencyManagement>

@@ -57,7 +57,6 @@ class BackgroundWorkTest {
                     "GossipEventLoop",
                     "GossipMembership",
                     "GossipUdp",
-                    "KeyringManager",
                     "Transport",
                     // The output of commands, which may be endless
                     "DockerCheck",
