@@ -59,6 +59,7 @@ class CatalogSyncSimulationTest {
         run(3763, 1, false);
         run(20_263_361, 1, false);
         run(20_265_105, 1, false);
+        run(20_270_434, 1, false);
         run(246_593_352, 1, false);
     }
 
@@ -119,8 +120,8 @@ class CatalogSyncSimulationTest {
         private final Map<String, Integer> existsSince = new HashMap<>();
 
         /**
-         * The entries whose last write to the catalog replaced a service of another name or a check
-         * of another service, with the ID of their current service.
+         * The checks whose last write to the catalog replaced a check of another service, with the
+         * ID of their current service.
          */
         private final Map<String, String> replacements = new HashMap<>();
 
@@ -135,6 +136,12 @@ class CatalogSyncSimulationTest {
 
         /** The checks whose move lost its response, with the number of full syncs since then. */
         private final Map<String, Integer> lostMoves = new HashMap<>();
+
+        /** The service whose new name the request being served writes or repeats, or null. */
+        private String renaming;
+
+        /** The renamed services for which every write of the new name has lost its response. */
+        private final Set<String> lostRenames = new HashSet<>();
 
         /** The services that have had their own token. */
         private final Set<String> hadToken = new HashSet<>();
@@ -159,7 +166,7 @@ class CatalogSyncSimulationTest {
                 catalog.beforeWrite = this::checkOrder;
             }
             sync.onRejections(all -> rejections = all);
-            catalog.afterRequest = this::recordLostMoves;
+            catalog.afterRequest = this::recordOutcome;
             sync.start(_ -> {}, _ -> expireLostMoves());
             for (int steps = random.nextInt(5, 60); steps > 0; steps--) {
                 changeLocalState();
@@ -354,7 +361,8 @@ class CatalogSyncSimulationTest {
                 });
             } else if (op instanceof CatalogOp.Deregister(CatalogDeregistration target)) {
                 String id = target.serviceId() + target.checkId();
-                if (catalog.hasLostResponse && hadToken.contains(replacements.get(id))) {
+                if ((lostRenames.contains(id) && hadToken.contains(id))
+                        || (catalog.hasLostResponse && hadToken.contains(replacements.get(id)))) {
                     // The agent may not know that the write succeeded. It then removes the entry
                     // first, because the service's token may not replace the previous one.
                     return;
@@ -375,11 +383,14 @@ class CatalogSyncSimulationTest {
         private void recordReplacements(CatalogRegistration registration) {
             NodeService service = registration.service();
             replacements.keySet().removeAll(versions(service, registration.checks()).keySet());
+            if (service != null && lostRenames.remove(service.id())) {
+                renaming = service.id();
+            }
             for (NodeService old : catalog.services()) {
                 if (service != null
                         && old.id().equals(service.id())
                         && !old.service().equals(service.service())) {
-                    replacements.put(service.id(), service.id());
+                    renaming = service.id();
                 }
             }
             for (HealthCheck check : registration.checks()) {
@@ -391,11 +402,15 @@ class CatalogSyncSimulationTest {
             }
         }
 
-        private void recordLostMoves(boolean isResponseLost) {
+        private void recordOutcome(boolean isResponseLost) {
             for (String id : moving) {
                 lostMoves.compute(id, (_, _) -> isResponseLost ? 0 : null);
             }
             moving.clear();
+            if (renaming != null && isResponseLost) {
+                lostRenames.add(renaming);
+            }
+            renaming = null;
         }
 
         /**
