@@ -37,12 +37,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class UiIT {
     private static final HttpClient HTTP = HttpClient.newHttpClient();
     private static AgentProcess agent;
+    private static int dnsPort;
     private static Browser browser;
 
     @BeforeAll
     static void start(@TempDir Path profile) throws Exception {
         Browser.assumeInstalled();
-        agent = AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
+        int[] ports = Ports.free(5);
+        dnsPort = ports[1];
+        agent =
+                AgentProcess.agent()
+                        .ports(ports)
+                        .with("ui_config", Map.of("enabled", true))
+                        .start();
         agent.put("/v1/agent/service/register", "{\"Name\": \"steady\"}");
         browser = new Browser(profile);
     }
@@ -297,7 +304,8 @@ final class UiIT {
     @Test
     void dnsCommandQueriesTheLocalAgent() {
         open("#/services/steady");
-        browser.awaitText(".commands code", "dig @127.0.0.1 -p 8600 steady.service.consul SRV");
+        browser.awaitText(
+                ".commands code", "dig @127.0.0.1 -p " + dnsPort + " steady.service.consul SRV");
     }
 
     /** A load balancer could send these requests to another agent than the one of the page. */

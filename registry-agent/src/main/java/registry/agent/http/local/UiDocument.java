@@ -85,6 +85,7 @@ record UiDocument(byte[] html, String etag, String contentSecurityPolicy) {
                                 "datacenter", config.node().datacenter(),
                                 "node", config.node().name(),
                                 "domain", config.dns().domain(),
+                                "dnsPort", config.ports().dns(),
                                 "readOnly", config.ui().readOnly(),
                                 "dashboard", config.ui().dashboard(),
                                 "docsUrl", docsUrl(config)));

@@ -12,7 +12,7 @@ const selected = new URLSearchParams(location.search).get('dc') ?? '';
 export const remoteDatacenter = selected === settings.datacenter ? '' : selected;
 
 /**
- * @type {{datacenter: string, node: string, domain: string, readOnly: boolean,
+ * @type {{datacenter: string, node: string, domain: string, dnsPort: number, readOnly: boolean,
  *     dashboard: string, docsUrl: string}}
  */
 export const config = {

@@ -71,9 +71,10 @@ const dashboardUrl = service => config.dashboard
 function commands(name) {
     const flag = remoteDatacenter && `-datacenter=${shellQuote(remoteDatacenter)} `;
     const host = [name, 'service', remoteDatacenter, config.domain].filter(Boolean).join('.');
+    const dig = `dig @127.0.0.1 -p ${config.dnsPort} ${shellArgument(host, '-q')} SRV`;
     return [
         `registry why ${flag}${shellArgument(name)}`,
-        `dig @127.0.0.1 -p 8600 ${shellArgument(host, '-q')} SRV`,
+        ...(config.dnsPort > 0 ? [dig] : []),
         curlCommand(absoluteUrl(`${instancesPath(name)}?passing`).href),
     ];
 }
