@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Tests that {@code registry status} reports a missing token until its advice is followed. */
@@ -57,10 +56,7 @@ final class MissingTokenIT {
                 {"Name": "c1", "Rules": "node \\"c1\\" { policy = \\"write\\" }"}
                 """);
         JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"c1\"}]}");
-        var tokens = Map.of("agent", token.path("SecretID").asText());
-        agent.reconfigure(
-                "acl", Map.of("enabled", true, "default_policy", "deny", "tokens", tokens));
-        agent.put("/v1/agent/reload", "");
+        agent.put("/v1/agent/token/agent", "{\"Token\": " + token.path("SecretID") + "}");
     }
 
     /** Returns the token's accessor ID. */

@@ -212,6 +212,11 @@ public final class LocalState implements AutoCloseable {
         catalogSync.scheduleSync();
     }
 
+    /** Retries the writes that the servers have denied, without waiting for the next full sync. */
+    public void onTokenChanged() {
+        catalogSync.scheduleSync();
+    }
+
     public void updateNode(Node node) {
         localTables.node(node);
         catalogSync.scheduleSync();

@@ -7,6 +7,7 @@ import java.util.stream.Stream;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
+import registry.agent.local.LocalState;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
 import registry.api.AclDenial;
@@ -26,7 +27,7 @@ import registry.server.acl.AclEndpoint;
  * The endpoints that set this agent's ACL tokens and list recent ACL denials. The token endpoints
  * are compatible with Consul 1.9.8.
  */
-record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
+record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalState local) {
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.write(Resource.AGENT))
                 .add("PUT", "/v1/agent/token/", this::set);
@@ -54,6 +55,7 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
                     "failed to persist the token: " + DurableFiles.explain(e),
                     e);
         }
+        local.onTokenChanged();
         return ApiResponse.empty(200);
     }
 
