@@ -3,7 +3,9 @@ package registry.common.os;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
+import java.lang.management.MemoryType;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -90,8 +92,8 @@ public final class HeapMonitor {
     private static OldGenUsage readOldGen() {
         List<MemoryPoolMXBean> pools =
                 ManagementFactory.getMemoryPoolMXBeans().stream()
-                        .filter(MemoryPoolMXBean::isCollectionUsageThresholdSupported)
-                        .filter(pool -> !pool.getName().contains("Eden"))
+                        .filter(pool -> pool.getType() == MemoryType.HEAP)
+                        .filter(pool -> !pool.getName().toLowerCase(Locale.ROOT).contains("eden"))
                         .toList();
         return new OldGenUsage(
                 pools.stream().mapToLong(pool -> pool.getUsage().getUsed()).sum(),
