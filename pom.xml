@@ -26,6 +26,7 @@
     <module>registry-agent</module>
     <module>registry-cli</module>
     <module>registry-haproxy</module>
+    <module>registry-native</module>
     <module>scenario-tests</module>
     <module>it-tests</module>
     <module>test-kit</module>
@@ -51,6 +52,7 @@
     <docs.url/>
     <error-prone.version>2.52.0</error-prone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
+    <graalvm.version>25.0.2</graalvm.version>
     <jackson.version>2.23.0</jackson.version>
     <javalin.version>7.2.3</javalin.version>
     <jetty.version>12.1.14</jetty.version>
@@ -75,7 +77,7 @@
     <skipTests>false</skipTests>
     <skipUnitTests>${skipTests}</skipUnitTests>
     <!-- The Makefile changes this property to select the tests of each tier. -->
-    <registry.excludedGroups>soak,bench</registry.excludedGroups>
+    <registry.excludedGroups>soak,bench,native</registry.excludedGroups>
     <registry.reports>${maven.multiModuleProjectDirectory}/target/maven-reports</registry.reports>
     <!-- A module can override this order to start its slowest test classes first, so that the forks finish together. -->
     <surefire.runOrder>alphabetical</surefire.runOrder>

@@ -3,7 +3,7 @@
 
 Environment:
   BENCH_MINUTES    the duration (default: 10). CPU time and latency are those of the last fifth.
-  BENCH_PROGRAMS, REGISTRY, BASELINE, CONSUL    as in bench-site.py
+  BENCH_PROGRAMS, REGISTRY, NATIVE, BASELINE, CONSUL    as in bench-site.py
 """
 import collections
 import concurrent.futures
@@ -76,8 +76,10 @@ def measure(cluster, check_port):
         time.sleep(max(0, start + second + 1 - time.monotonic()))
 
     memory = [each.memory_mb('VmRSS') for each in cluster.agents]
+    private = [each.memory_mb('RssAnon') for each in cluster.agents]
     return {
         'Resident memory of an agent, MB': f'{min(memory):.0f} to {max(memory):.0f}',
+        '… its private part, MB': f'{min(private):.0f} to {max(private):.0f}',
         'CPU time of all four agents, ms/s': f'{1000 * (cluster.cpu_seconds() - cpu_before) / measured_seconds:.0f}',
         **{f'Median {kind}, ms': f'{1000 * statistics.median(times):.1f}' for kind, times in latencies.items()},
     }

@@ -4,13 +4,15 @@
 Environment:
   BENCH_ROUNDS       the number of rounds (default: 5)
   BENCH_PARTS        a comma-separated selection of: startup, failover (default: both)
-  BENCH_PROGRAMS     a comma-separated selection of: registry, baseline, consul (default: all that are available)
+  BENCH_PROGRAMS     a comma-separated selection of: registry, native, baseline, consul (default: all that are available)
   REGISTRY           the registry launcher (default: target/registry/bin/registry)
+  NATIVE             the directory of the native build, such as target/registry-native
   BASELINE           the directory of another registry distribution to compare with
   CONSUL             the Consul binary (default: see dev/install/consul.sh)
 """
 import os
 import random
+import resource
 import statistics
 import subprocess
 import sys
@@ -33,9 +35,16 @@ def cpu(side):
     return sum(map(cpu_seconds, side.processes))
 
 
-def resident(process):
+def memory(process):
+    """Returns the resident memory and its private (anonymous) part, in MB."""
     with open('/proc/%d/statm' % process.pid) as file:
-        return int(file.read().split()[1]) * os.sysconf('SC_PAGE_SIZE') / 1e6
+        resident, shared = (int(pages) * os.sysconf('SC_PAGE_SIZE') / 1e6 for pages in file.read().split()[1:3])
+    return resident, resident - shared
+
+
+def exited_children_cpu():
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 def first_response(program, network, directory):
@@ -60,7 +69,9 @@ def first_response(program, network, directory):
 
 def measure(program, network, directory):
     """Starts a server and a client agent, sends requests to the client agent, and yields the rows of the table."""
+    before = exited_children_cpu()
     yield 'first response of a server, s', first_response(program, network, directory)
+    yield '… its CPU, s', exited_children_cpu() - before
     begin = time.monotonic()
     side = random_calls.Side(program, network, directory, True)
     try:
@@ -73,15 +84,18 @@ def measure(program, network, directory):
                 yield 'first 200 writes through the client agent, s', time.monotonic() - begin
         yield 'first 1,000 writes, s', time.monotonic() - begin
         yield '… CPU of both for each, ms', cpu(side) - before
-        begin = time.monotonic()
+        begin, before = time.monotonic(), exited_children_cpu()
         subprocess.run([program, 'members', '-http-addr=%s:%d' % (side.address, random_calls.HTTP)], stdout=subprocess.DEVNULL, check=True)
         yield 'command members, s', time.monotonic() - begin
+        yield '… CPU of the command, s', exited_children_cpu() - before
         time.sleep(IDLE_SECONDS)
         before = cpu(side)
         time.sleep(IDLE_SECONDS)
         yield 'both idle, CPU, ms/s', (cpu(side) - before) * 1000 / IDLE_SECONDS
         for name, process in zip(('server', 'client agent'), side.processes):
-            yield 'memory (RSS) of the %s, MB' % name, resident(process)
+            resident, private = memory(process)
+            yield 'memory (RSS) of the %s, MB' % name, resident
+            yield 'private memory of the %s, MB' % name, private
     finally:
         side.close()
 

@@ -3,6 +3,7 @@
 #
 #   dev/release/publish.sh check          checks the tag, the changelog and the Java version
 #   dev/release/publish.sh build          builds the files for this architecture in target/release
+#   dev/release/publish.sh native         builds the tarball of the native executable in target/dist
 #   dev/release/publish.sh site           builds the documentation site in target/docs
 #   dev/release/publish.sh test-kit       builds the test kit in target/test-kit/bundle
 #   dev/release/publish.sh collect        gathers the files of all builds in target/publish/files, and writes the release notes
@@ -13,7 +14,7 @@
 #   dev/release/publish.sh central        signs the test kit and uploads it to Maven Central
 #
 # GITHUB_REPOSITORY and GITHUB_REF_NAME name the repository and the tag, and DOCS_URL is the address of the site.
-# Steps find the output of earlier jobs in target/parts/release-{x86_64,aarch64,test-kit}.
+# Steps find the output of earlier jobs in target/parts/release-{x86_64,aarch64,test-kit,native}.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -72,12 +73,22 @@ step_check() {
     at_least "$java" "$MIN_JAVA_VERSION" || fail "$jdk is Java $java, but a release requires $MIN_JAVA_VERSION or later"
 }
 
-step_build() {
-    step_check
+# Runs a target of the Makefile with the values of this release.
+make_for_release() {
     fill_placeholders
     # Without COMMIT, the filled-in placeholders would add "-dirty" to the version.
     MAINTAINER="$owner <$owner@users.noreply.github.com>" \
-        make release COMMIT="$(git rev-parse --short=10 HEAD)" DOCS_URL="${DOCS_URL:?}"
+        make "$1" COMMIT="$(git rev-parse --short=10 HEAD)" DOCS_URL="${DOCS_URL:?}"
+}
+
+step_build() {
+    step_check
+    make_for_release release
+}
+
+# MIN_JAVA_VERSION does not apply to GraalVM; see ADR 8.
+step_native() {
+    make_for_release native
 }
 
 step_site() {
@@ -93,11 +104,13 @@ step_test_kit() {
 }
 
 step_collect() {
-    local file name
+    local file name native=()
+    # This part is missing if the native executable failed its tests.
+    [[ ! -d $parts/release-native ]] || native=("$parts"/release-native/*)
     rm -rf "$out"
     mkdir -p "$out/files"
     # Both builds contain the architecture-independent files. The copies from the x86-64 build replace the others.
-    for file in "$parts"/release-{aarch64,x86_64}/* "$parts/release-test-kit/${group//.//}/test-kit/$version/test-kit-$version".{jar,pom}; do
+    for file in "$parts"/release-{aarch64,x86_64}/* "${native[@]}" "$parts/release-test-kit/${group//.//}/test-kit/$version/test-kit-$version".{jar,pom}; do
         name=${file##*/}
         # GitHub would rename a file with a tilde, which the package versions of a release candidate contain.
         cp "$file" "$out/files/${name//\~/-}"

@@ -121,6 +121,7 @@ const sections = {
     'Transactions': 'internals/transactions',
     'Threads and locks': 'internals/concurrency',
     'Performance': 'internals/performance',
+    'Native executable': 'internals/native',
     'Interoperability tests': 'internals/interop',
   },
 }

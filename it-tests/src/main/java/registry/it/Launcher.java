@@ -42,6 +42,11 @@ public final class Launcher {
         return home;
     }
 
+    /** Returns whether the distribution runs on a JVM, as opposed to the native executable. */
+    public static boolean isJvm() {
+        return Files.exists(home().resolve("lib/registry-cli.jar"));
+    }
+
     /** Returns the path of {@code bin/registry}. */
     public static Path registry() {
         return home().resolve("bin/registry");

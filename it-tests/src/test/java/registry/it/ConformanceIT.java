@@ -254,8 +254,11 @@ final class ConformanceIT {
                             "root",
                             "--bin",
                             consul.toString(),
-                            "--java",
-                            Path.of(System.getProperty("java.home"), "bin/java").toString(),
+                            // Without a JVM, each command runs as a process of its own.
+                            "--java="
+                                    + (Launcher.isJvm()
+                                            ? System.getProperty("java.home") + "/bin/java"
+                                            : ""),
                             "--out",
                             responses.toString(),
                             "--only",

@@ -347,8 +347,12 @@ final class FuzzIT {
     /**
      * Forces garbage collection in the agent and returns its resident memory in bytes. G1 and
      * malloc first release their free memory, which would otherwise look like a leak or hide one.
+     * Returns 0 for the native executable, which cannot be told to collect garbage.
      */
     static long residentAfterCollection(AgentProcess agent) {
+        if (!Launcher.isJvm()) {
+            return 0;
+        }
         jcmd(agent, "VM.set_flag MinHeapFreeRatio 0", "VM.set_flag MaxHeapFreeRatio 0");
         for (int i = 0; i < 3; i++) {
             jcmd(agent, "GC.run", "System.trim_native_heap");

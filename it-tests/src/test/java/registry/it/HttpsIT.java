@@ -16,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
@@ -111,6 +112,7 @@ final class HttpsIT {
 
     /** The JDK renews its TLS 1.3 keys after 2^37 bytes. This test lowers that limit to 2^18. */
     @Test
+    @Tag("jvm")
     void connectionSurvivesKeyUpdatesOfTheAgent(@TempDir Path directory) throws Exception {
         Path security =
                 Files.writeString(

@@ -8,11 +8,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.harness.CleanupReaper;
 
 /** Tests which daemons can start processes after their Java runtime has been updated on disk. */
+@Tag("jvm")
 final class JavaUpdateIT {
     /**
      * Creates a runtime in $2 from links to the one in $1. The files from whose real paths Java

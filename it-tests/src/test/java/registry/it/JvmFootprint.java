@@ -18,7 +18,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The resources that an agent still uses after a full garbage collection. */
+/**
+ * The resources that an agent still uses after a full garbage collection. The native executable has
+ * no {@code jcmd}, so only its descriptors are counted.
+ */
 public record JvmFootprint(long heapKib, long directKib, long descriptors) {
     /** The option that the agent needs in {@code REGISTRY_JAVA_OPTS}. */
     static final String JVM_OPTION = "-XX:NativeMemoryTracking=summary";
@@ -31,12 +34,19 @@ public record JvmFootprint(long heapKib, long directKib, long descriptors) {
     private static final Set<Long> ATTACHED = ConcurrentHashMap.newKeySet();
 
     static JvmFootprint of(AgentProcess agent) throws IOException {
+        if (!Launcher.isJvm()) {
+            return new JvmFootprint(0, 0, countDescriptors(agent));
+        }
         jcmd(agent.pid(), "GC.run");
+        return new JvmFootprint(
+                find(HEAP, jcmd(agent.pid(), "GC.heap_info")),
+                find(DIRECT, jcmd(agent.pid(), "VM.native_memory summary")),
+                countDescriptors(agent));
+    }
+
+    private static long countDescriptors(AgentProcess agent) throws IOException {
         try (Stream<Path> open = Files.list(Path.of("/proc/" + agent.pid() + "/fd"))) {
-            return new JvmFootprint(
-                    find(HEAP, jcmd(agent.pid(), "GC.heap_info")),
-                    find(DIRECT, jcmd(agent.pid(), "VM.native_memory summary")),
-                    open.count());
+            return open.count();
         }
     }
 

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,6 +44,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("jvm")
     void sbomListsAllLibraries() throws Exception {
         String sboms =
                 Files.readString(HOME.resolve("lib/registry-cli.cdx.json"))
@@ -68,6 +70,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("jvm")
     void reportsMissingJavaInOneLine() throws Exception {
         Path java = dir.resolve("no-such-java");
         Result result = run(HOME, Map.of("REGISTRY_JAVA", java.toString()), "members");
@@ -77,6 +80,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("jvm")
     void skipsOutdatedJava() throws Exception {
         Path old = Files.createDirectories(dir.resolve("jdk-17/bin"));
         Files.createSymbolicLink(old.resolve("java"), Path.of("/bin/false"));
@@ -92,6 +96,7 @@ class LauncherIT {
 
     @ParameterizedTest
     @CsvSource({"agent, 256m, agent", "agent, 512g, agent", "members, 1g, cli"})
+    @Tag("jvm")
     void aotCacheMatchesLauncherFlags(String command, String memory, String cache)
             throws Exception {
         assertThat(HOME.resolve("lib/" + cache + ".aot")).exists();
@@ -106,6 +111,7 @@ class LauncherIT {
 
     @ParameterizedTest
     @CsvSource({"1g, '', 512", "24g, '', 12288", "24g, 300m, 300"})
+    @Tag("jvm")
     void heapIsHalfOfTheMemoryUnlessOverridden(String memory, String heap, int megabytes)
             throws Exception {
         Result result =
@@ -137,6 +143,7 @@ class LauncherIT {
             """;
 
     @Test
+    @Tag("jvm")
     void reapsOrphansWhenRunningAsPid1() throws Exception {
         Path java = Files.writeString(dir.resolve("java"), ORPHANS);
         assertThat(java.toFile().setExecutable(true)).isTrue();
@@ -155,6 +162,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("jvm")
     void disablesVulnerableBase64DecoderOfC2() throws Exception {
         Map<String, String> variables =
                 Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version");
@@ -163,6 +171,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("jvm")
     void selectsEnglishSystemMessagesForTheJvm() throws Exception {
         Path java = Files.writeString(dir.resolve("java"), "#!/bin/sh\nenv\n");
         assertThat(java.toFile().setExecutable(true)).isTrue();
@@ -180,6 +189,7 @@ class LauncherIT {
         "registry-haproxy, run, false",
         "registry-haproxy, check, true"
     })
+    @Tag("jvm")
     void everyCommandUsesJvmOptionsButDaemonsDoNotPassThemOn(
             String program, String command, boolean isInherited) throws Exception {
         List<String> launch = List.of(HOME.resolve("bin/" + program).toString(), command);
@@ -190,6 +200,7 @@ class LauncherIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"registry", "registry-haproxy"})
+    @Tag("jvm")
     void reloadOfUnitDoesNotUseJvmOptionsOfDaemon(String program) throws Exception {
         String reload =
                 Files.readAllLines(HOME.resolve("etc/systemd/" + program + ".service")).stream()
@@ -212,6 +223,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("jvm")
     void silentlyIgnoresCorruptAotCache() throws Exception {
         Path copy = copyOfHome();
         Files.writeString(copy.resolve("lib/cli.aot"), "not a cache");
@@ -220,6 +232,7 @@ class LauncherIT {
     }
 
     @Test
+    @Tag("jvm")
     void ignoresAotCacheOfDifferentJdk() throws Exception {
         Path copy = copyOfHome();
         Files.writeString(copy.resolve("lib/cli.aot.jdk"), "some other build\n");

@@ -97,6 +97,7 @@ final class LifecycleIT {
      * after an upgrade, so its sessions and services must be preserved.
      */
     @Test
+    @Tag("jvm")
     void doesNotLeaveDuringPackageUpgrade(@TempDir Path runtime) throws Exception {
         Path jdk = Path.of(System.getProperty("java.home"));
         Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
@@ -219,6 +220,7 @@ final class LifecycleIT {
     }
 
     @Test
+    @Tag("jvm")
     void reportsRequiredJavaVersionWhenJavaIsMissing() throws Exception {
         Sandbox sandbox;
         try {

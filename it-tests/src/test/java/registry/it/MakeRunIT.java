@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * every request while one backend is killed, fail over to a second datacenter, and leave no
  * processes behind when it is stopped.
  */
+@Tag("jvm")
 final class MakeRunIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     private static final Path RUN = ROOT.resolve("target/run");

@@ -294,11 +294,14 @@ final class UiIT {
     }
 
     @Test
-    void showsNoDocumentationLinkWithoutDocsUrl() {
+    void linksToDocumentationOnlyIfTheBuildHasItsUrl() {
         open("#/sessions");
         browser.awaitText("h1", "Sessions");
 
-        assertThat(browser.texts("a, button")).isNotEmpty().noneMatch(text -> text.contains("Doc"));
+        var labels = browser.texts("a, button");
+        assertThat(labels).isNotEmpty();
+        assertThat(labels.stream().noneMatch(label -> label.contains("Doc")))
+                .isEqualTo(System.getProperty("docs.url", "").isEmpty());
     }
 
     @Test

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.Cluster;
+import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
@@ -43,11 +44,13 @@ final class ClientRestartIT {
             repeatUntilInTime(() -> survivesRestart(client, "TERM", server));
             client.agent().reconfigure("leave_on_terminate", true);
             repeatUntilInTime(() -> survivesRestart(client, "KILL", server));
-            repeatUntilInTime(() -> {
-                // A package upgrade replaces the Java runtime and then sends SIGTERM.
-                install(java);
-                return survivesRestart(client, "TERM", server);
-            });
+            if (Launcher.isJvm()) {
+                repeatUntilInTime(() -> {
+                    // A package upgrade replaces the Java runtime and then sends SIGTERM.
+                    install(java);
+                    return survivesRestart(client, "TERM", server);
+                });
+            }
 
             String session = acquireLock(client, server);
             // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent

@@ -29,6 +29,7 @@ import registry.it.NodeLogs;
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
+@Tag("native")
 final class FullHeapIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();

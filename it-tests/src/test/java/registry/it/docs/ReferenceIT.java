@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.it.Launcher;
 
@@ -20,6 +21,7 @@ final class ReferenceIT {
     private static final Path REFERENCE = REPOSITORY.resolve("docs/reference");
 
     @Test
+    @Tag("jvm")
     void commandPagesMatchTheHelpTexts() throws IOException {
         assertCurrent("cli.md", commandPage("registry.cli.ManualPages"));
         assertCurrent("haproxy-cli.md", commandPage("registry.haproxy.ManualPages"));

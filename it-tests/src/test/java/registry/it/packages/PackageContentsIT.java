@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,6 +22,7 @@ import registry.it.Launcher;
 /**
  * Builds the Debian packages with {@code dev/release/packages.sh} and inspects the unpacked files.
  */
+@Tag("jvm")
 final class PackageContentsIT {
     /**
      * A script that builds the packages in the directory $1 from the distribution $2 and the

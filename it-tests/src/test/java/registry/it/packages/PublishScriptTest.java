@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
@@ -113,6 +114,31 @@ final class PublishScriptTest {
             assertThat(calls).contains("cosign sign --yes --recursive " + image + "@sha256:1");
             assertThat(calls.contains(image + ":latest")).as(calls).isEqualTo(latest);
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void collectsNativeExecutableOnlyIfItsJobUploadedIt(boolean isUploaded) throws IOException {
+        String tarball = "registry-native-1.2.0-rc.1-x86_64.tar.gz";
+        String testKit = "test-kit/io/github/acme/registry/test-kit/1.2.0/test-kit-1.2.0";
+        write("CHANGELOG.md", "## 1.2.0\n\nChanges.\n");
+        for (String part :
+                List.of(
+                        "x86_64/SHA256SUMS",
+                        "aarch64/SHA256SUMS",
+                        testKit + ".jar",
+                        testKit + ".pom")) {
+            write("target/parts/release-" + part, "");
+        }
+        if (isUploaded) {
+            write("target/parts/release-native/" + tarball.replace("-rc", "~rc"), "");
+        }
+
+        Result result = sh("v1.2.0", "dev/release/publish.sh collect");
+
+        assertThat(result.exit()).as(result.all()).isZero();
+        String checksums = Files.readString(directory.resolve("target/publish/files/SHA256SUMS"));
+        assertThat(checksums.contains(tarball)).as(checksums).isEqualTo(isUploaded);
     }
 
     @Test

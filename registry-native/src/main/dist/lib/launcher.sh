@@ -1,0 +1,9 @@
+# shellcheck shell=sh
+# shellcheck disable=SC2034,SC2154 # The variables are those of the JVM's launcher.sh, to which the build appends this file.
+
+# Selects the native executable in place of a JVM. NativeMain describes which of the JVM's options it applies.
+find_java() {
+    java=$home/runtime/bin/registry
+    # The young generation would otherwise be most of an agent's private memory.
+    user_flags="-XX:MaxNewSize=8m $user_flags"
+}
