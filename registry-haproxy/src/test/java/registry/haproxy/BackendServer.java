@@ -38,22 +38,26 @@ final class BackendServer implements AutoCloseable {
     }
 
     BackendServer(String name, int requestedPort) throws IOException {
-        this(name, requestedPort, ServerSocketFactory.getDefault(), Duration.ZERO);
+        this(
+                name,
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), requestedPort),
+                ServerSocketFactory.getDefault(),
+                Duration.ZERO);
     }
 
     /** Creates a backend that delays its response to every path except the health endpoints. */
     BackendServer(String name, ServerSocketFactory sockets, Duration delay) throws IOException {
-        this(name, 0, sockets, delay);
+        this(name, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), sockets, delay);
     }
 
-    private BackendServer(
-            String name, int requestedPort, ServerSocketFactory sockets, Duration delay)
+    BackendServer(
+            String name, InetSocketAddress address, ServerSocketFactory sockets, Duration delay)
             throws IOException {
         this.name = name;
         this.delay = delay;
         server = sockets.createServerSocket();
         server.setReuseAddress(true);
-        server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), requestedPort), 1024);
+        server.bind(address, 1024);
         port = server.getLocalPort();
         acceptor = Thread.ofVirtual().start(this::accept);
     }

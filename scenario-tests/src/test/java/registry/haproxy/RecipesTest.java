@@ -10,6 +10,7 @@ import static registry.testsupport.Waits.WAIT_MILLIS;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -133,9 +134,8 @@ final class RecipesTest {
         assertThat(controller.report().path("services"))
                 .hasSize(config.services().size() + config.publish().size())
                 .allMatch(row -> row.path("up").asInt() > 0)
-                // The name localhost can also have an IPv6 address, on which no instance listens.
                 .flatMap(row -> row.path("differences").findValuesAsText("address"))
-                .allMatch(address -> address.toString().startsWith("["));
+                .isEmpty();
     }
 
     /** Registers instances that match the selectors of every service. */
@@ -172,6 +172,14 @@ final class RecipesTest {
                                 Integer.toString(backend.port()));
                     }
                     address = service.addressing().hostnames() ? "localhost" : address;
+                }
+                // On most hosts, localhost also has an IPv6 address.
+                for (InetAddress ip : InetAddress.getAllByName(address)) {
+                    if (!ip.equals(InetAddress.getLoopbackAddress())) {
+                        var other = new InetSocketAddress(ip, backend.port());
+                        backends.add(
+                                new BackendServer(entry.getKey(), other, sockets, RESPONSE_DELAY));
+                    }
                 }
                 String fields =
                         "\"Address\":\"%s\",\"Tags\":%s,\"Meta\":%s"
