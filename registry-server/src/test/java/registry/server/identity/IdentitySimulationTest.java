@@ -168,7 +168,7 @@ class IdentitySimulationTest {
                                 || (removed != null
                                         && world.now - removed < READMISSION_TIMEOUT.toNanos()),
                         "a server does not become a voter");
-                checkQuorum(world, host, pool, leader != null);
+                checkQuorum(world, host, pool);
                 world.check(
                         !status.provisional()
                                 || leaders.stream()
@@ -210,10 +210,7 @@ class IdentitySimulationTest {
     }
 
     private static void checkQuorum(
-            IdentitySimulation world,
-            SimulatedHost host,
-            List<ServerStatus> pool,
-            boolean hasLeader) {
+            IdentitySimulation world, SimulatedHost host, List<ServerStatus> pool) {
         SimulatedRaft.Entry committed = world.raft.committed.get(host.disk.clusterId);
         if (committed == null || committed != host.disk.last) {
             return;
@@ -223,6 +220,8 @@ class IdentitySimulationTest {
                 pool.stream()
                         .filter(each -> each.isServing() && voters.contains(each.raftId()))
                         .count();
+        // The leader can be outside the gossip pool, if it has left and returned at a new address.
+        boolean hasLeader = requireNonNull(host.process).leader != null;
         world.check(hasLeader || active <= voters.size() / 2, "a quorum does not elect a leader");
         world.check(
                 !host.isLeader()
