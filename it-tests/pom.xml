@@ -116,7 +116,6 @@
           <!-- The tests print measurements, which belong in the build output. -->
           <redirectTestOutputToFile>false</redirectTestOutputToFile>
           <forkCount>${it.forks}</forkCount>
-          <reuseForks>true</reuseForks>
           <runOrder>alphabetical</runOrder>
         </configuration>
         <executions>
