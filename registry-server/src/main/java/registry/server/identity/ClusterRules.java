@@ -123,7 +123,7 @@ final class ClusterRules {
     /**
      * Returns whether a starting server may vote. It need not wait for its join addresses if the
      * cluster has a leader, or if all current and former servers are present, because either fact
-     * dismisses any claim.
+     * dismisses a claim by any of these servers.
      */
     private static boolean hasHeardEnough(ClusterView view) {
         List<Server> known = view.notes().servers();

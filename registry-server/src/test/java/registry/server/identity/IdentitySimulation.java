@@ -457,11 +457,23 @@ final class IdentitySimulation {
                 check(
                         voters.size() == 1
                                 || excused.contains(claim)
+                                || missesNoServer(voter, claim)
                                 || voters.stream()
                                         .anyMatch(each -> each.disk.raftId.equals(claim.raftId())),
                         "a server voted in a cluster that was replaced at one of its join addresses");
             }
         }
+    }
+
+    /**
+     * Returns whether a voter never knew the recovered server, and reaches every known server. It
+     * then votes without waiting. See "Limits" in {@code docs/internals/cluster-identity.md}.
+     */
+    private boolean missesNoServer(SimulatedHost voter, Recovery claim) {
+        return voter.disk.notes.servers().stream()
+                .map(ClusterNotes.Server::raftId)
+                .allMatch(raftId ->
+                        !raftId.equals(claim.raftId()) && raft.connect(voter, raftId) != null);
     }
 
     private void stepClient(SimulatedHost host) {
