@@ -166,14 +166,10 @@ final class DiagnosisIT {
         within(TIMEOUT)
                 .untilAsserted(() -> {
                     assertThat(site.clients).allMatch(Client::isSucceeding);
-                    assertThat(
-                                    site.observer()
-                                            .client()
-                                            .get(
-                                                    "/v1/kv/registry-haproxy/?keys",
-                                                    Site.REQUEST_TIMEOUT)
-                                            .isOk())
-                            .isTrue();
+                    // The first report of a new controller can lack the services.
+                    for (Client client : site.clients) {
+                        assertThat(stateOf(client.service).path("Backends")).isNotEmpty();
+                    }
                     assertThat(summary().path("State").asText())
                             .as("%s", summary())
                             .isEqualTo("healthy");
@@ -302,14 +298,7 @@ final class DiagnosisIT {
         titles.forEach(title -> assertThat(status.out()).contains(title));
         assertThat(status.exit()).as(status.all()).isEqualTo(exitCode(summary));
         for (Client client : site.clients) {
-            JsonNode state =
-                    get("/v1/health/summary?service=" + client.service)
-                            .path("ServiceStates")
-                            .valueStream()
-                            .filter(each -> each.path("Name").asText().equals(client.service))
-                            .findFirst()
-                            .orElseThrow(
-                                    () -> new AssertionError("no state for " + client.service));
+            JsonNode state = stateOf(client.service);
             Launcher.Result why = observer.cli("why", client.service);
             assertThat(why.out()).contains(state.path("Title").asText());
             assertThat(why.exit())
@@ -398,6 +387,15 @@ final class DiagnosisIT {
                 .valueStream()
                 .filter(change -> change.path("ID").asText().compareTo(round.lastChangeId()) > 0)
                 .toList();
+    }
+
+    private JsonNode stateOf(String service) {
+        return get("/v1/health/summary?service=" + service)
+                .path("ServiceStates")
+                .valueStream()
+                .filter(each -> each.path("Name").asText().equals(service))
+                .findFirst()
+                .orElseThrow(() -> new AssertionError("no state for " + service));
     }
 
     private JsonNode summary() {
