@@ -345,8 +345,8 @@ public final class Main {
         Flags flags = COMMANDS.flags(name);
         try (var agent = new AgentConnection(flags, terminal)) {
             if (flags.parse(args, trailingFlags(name))) {
-                // The agent checks its flags together with its configuration files.
-                if (!name.equals("agent")) {
+                // The agent's flags are checked together with its configuration files.
+                if (!name.equals("agent") && !name.equals("validate")) {
                     Unsupported.checkFlags(flags, terminal);
                 }
                 action.run(flags, terminal, agent);

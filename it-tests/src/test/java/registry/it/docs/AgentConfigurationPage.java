@@ -105,7 +105,7 @@ final class AgentConfigurationPage {
         }
 
         boolean isIgnored() {
-            return effect.equals("ignored");
+            return effect.equals("ignored") || effect.equals("missing");
         }
 
         boolean isRejected() {

@@ -57,7 +57,7 @@ public final class AgentFlags {
                                     + " Defaults to "
                                     + setting.defaultValue()
                                     + ".\n";
-            case IGNORED -> "Has no effect: " + setting.reason() + ".\n";
+            case IGNORED, MISSING -> "Has no effect: " + setting.reason() + ".\n";
             case REJECTED -> "Rejected: " + setting.reason() + ".\n";
         };
     }

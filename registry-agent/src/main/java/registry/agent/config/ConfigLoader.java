@@ -9,12 +9,12 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +35,11 @@ import registry.common.tls.TlsFiles;
 public final class ConfigLoader {
     private static final List<String> DEFINITIONS =
             List.of("service", "services", "check", "checks", "watches");
+
+    /** The keys which show that the service mesh is in use, and not merely enabled. */
+    private static final Set<String> MESH_KEYS =
+            Set.of("service.connect", "service.proxy", "primary_gateways");
+
     private static final String DEV_DEFAULTS =
             """
             {"server": true, "bind_addr": "127.0.0.1", "log_level": "DEBUG", "enable_debug": true,
@@ -51,21 +56,28 @@ public final class ConfigLoader {
     private final Map<String, Bound<CheckDefinition>> checks = new LinkedHashMap<>();
     private final List<WatchDefinition> watches = new ArrayList<>();
 
-    /** The report that collects all errors, or null if the loader should throw the first error. */
-    private @Nullable Report report;
+    /** Whether the loader serves {@link #report}, and therefore continues after an error. */
+    private boolean isReporting;
+
+    private boolean hasUnreadableFile;
+    private final List<String> supportedKeys = new ArrayList<>();
+    private final Set<String> ignoredKeys = new TreeSet<>();
 
     /**
-     * A compatibility report for a set of Consul configuration files. It lists the errors that
-     * would prevent the agent from starting, the warnings, and the supported settings. An entry
-     * about a single setting includes the name of the file that contains the setting.
+     * A compatibility report for a Consul configuration.
      *
-     * @param dataDir the value of {@code data_dir}, or null if the files do not set it
+     * @param supported each key that takes effect, as {@code FILE: KEY}
+     * @param ignored the keys that have no effect and need no attention. They cause no warning.
+     * @param settings see {@link LoadedConfig#settings}
+     * @param config the configuration, or null if one of the rejections prevents loading it
      */
     public record Report(
             List<String> rejected,
             List<String> warnings,
             List<String> supported,
-            @Nullable Path dataDir) {}
+            List<String> ignored,
+            ObjectNode settings,
+            @Nullable AgentConfig config) {}
 
     /** The result of {@link #validate}. The configuration is valid if there are no errors. */
     public record Validation(List<String> errors, List<String> warnings) {}
@@ -153,7 +165,7 @@ public final class ConfigLoader {
             loader.readAll();
             boolean hasDefinitions = !loader.services.isEmpty() || !loader.checks.isEmpty();
             if (!hasDefinitions || !loader.merged.isEmpty()) {
-                loader.bind();
+                loader.bind(loader.merged);
             } else {
                 loader.runnableDefinitions();
             }
@@ -181,65 +193,63 @@ public final class ConfigLoader {
     }
 
     /**
-     * Loads the given files and reports which of their settings the agent would reject, warn about
-     * or support. Configuration errors are added to the report instead of being thrown.
+     * Loads the sources and reports which of their settings the agent would reject, warn about or
+     * support. Configuration errors are added to the report instead of being thrown.
      */
-    public static Report report(List<String> paths, String format) {
-        var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
-        var report = new Report(new ArrayList<>(), loader.warnings, new ArrayList<>(), null);
-        loader.report = report;
-        // Set a placeholder, so that a missing data_dir is not reported as an error. Consul's
-        // systemd unit usually passes the data directory as a flag instead of in a file.
-        String placeholder = ".";
-        loader.merged.put("data_dir", placeholder);
+    public static Report report(ConfigSources sources) {
+        var loader = new ConfigLoader(sources, HostDefaults.local());
+        loader.isReporting = true;
+        AgentConfig config = null;
         try {
-            report.rejected().addAll(loader.load().errors());
+            loader.readAll();
+            // Binding only some of the files would report errors that do not exist.
+            if (!loader.hasUnreadableFile) {
+                config = loader.bindWithOptionalDataDir();
+            }
         } catch (ConfigException e) {
             loader.reportError(e);
         }
-        // Consul 1.14 and later enable the mesh on servers by default.
-        boolean isServer = loader.merged.path("server").asBoolean();
-        if (loader.merged.at("/connect/enabled").asBoolean(isServer)) {
-            report.warnings()
-                    .add(
-                            "Clients that wait for a service mesh certificate stop working, even for "
-                                    + "services outside the mesh. Traefik with connectAware serves no "
-                                    + "route from the catalog; disable that option before you migrate");
+        return new Report(
+                loader.errors,
+                loader.warnings,
+                loader.supportedKeys,
+                List.copyOf(loader.ignoredKeys),
+                loader.merged,
+                config);
+    }
+
+    /** Tolerates a missing {@code data_dir}, because Consul's unit often passes it as a flag. */
+    private AgentConfig bindWithOptionalDataDir() {
+        ConfigException.throwIf(
+                merged.isEmpty(),
+                "found no agent settings: pass the .hcl or .json files and the flags that Consul runs with");
+        ObjectNode settings = merged.deepCopy();
+        if (settings.path("data_dir").asText().isEmpty()) {
+            settings.put("data_dir", ".");
         }
-        String dataDir = loader.merged.path("data_dir").asText(placeholder);
-        return dataDir.equals(placeholder)
-                ? report
-                : new Report(
-                        report.rejected(), report.warnings(), report.supported(), Path.of(dataDir));
+        return bind(settings).config();
     }
 
     private void reportError(ConfigException error) {
-        if (report == null) {
+        if (!isReporting) {
             throw error;
         }
-        report.rejected().add(String.valueOf(error.getMessage()).strip());
+        errors.add(String.valueOf(error.getMessage()).strip());
     }
 
     private LoadedConfig load() {
-        if (sources.devMode()) {
-            Settings.merge(
-                    merged,
-                    (ObjectNode)
-                            SourceReader.parse(
-                                    "-dev", DEV_DEFAULTS.getBytes(StandardCharsets.UTF_8)));
-        }
         readAll();
         if (merged.isEmpty() && !sources.paths().isEmpty()) {
             throw new NotConfiguredException(sources.paths());
         }
-        return bind();
+        return bind(merged);
     }
 
-    private LoadedConfig bind() {
+    private LoadedConfig bind(ObjectNode settings) {
         Definitions definitions = runnableDefinitions();
         var binder =
                 new ConfigBinder(
-                        new Settings(merged, SettingsTable.CONFIG),
+                        new Settings(settings, SettingsTable.CONFIG),
                         sources.devMode(),
                         hostDefaults,
                         warnings::add);
@@ -251,7 +261,7 @@ public final class ConfigLoader {
                 List.copyOf(warnings),
                 List.copyOf(errors),
                 List.copyOf(healthWatchErrors),
-                merged);
+                settings);
     }
 
     /**
@@ -315,6 +325,10 @@ public final class ConfigLoader {
     }
 
     private void readAll() {
+        if (sources.devMode()) {
+            byte[] defaults = DEV_DEFAULTS.getBytes(StandardCharsets.UTF_8);
+            Settings.merge(merged, (ObjectNode) SourceReader.parse("-dev", defaults));
+        }
         // Flags with list values are added before the files, so that their values come first in the
         // merged lists. All other flags are added after the files, so that they override the files.
         ObjectNode lists = sources.flags().deepCopy();
@@ -322,13 +336,15 @@ public final class ConfigLoader {
         ObjectNode values = sources.flags().deepCopy();
         values.removeIf(JsonNode::isArray);
         add(new Source("command line", null, lists));
-        var reader = new SourceReader(sources.format(), warnings::add);
+        // A report omits the warning about skipped files, because Consul skips the same ones.
+        var reader = new SourceReader(sources.format(), isReporting ? _ -> {} : warnings::add);
         for (String path : sources.paths()) {
             for (String file : reader.files(path)) {
                 try {
                     add(reader.read(file));
                 } catch (ConfigException e) {
                     reportError(e);
+                    hasUnreadableFile = true;
                 }
             }
         }
@@ -348,11 +364,11 @@ public final class ConfigLoader {
         ObjectNode tree =
                 SourceValidator.check(
                         source.name(), source.tree(), SettingsTable.CONFIG, findings::add);
+        var ineffective = new ArrayList<KeyUsage>();
         for (KeyUsage finding : findings) {
-            classify(finding);
+            classify(finding, ineffective);
         }
-        findings.stream()
-                .filter(each -> each.isActive() && each.setting().effect() == Effect.IGNORED)
+        ineffective.stream()
                 .collect(
                         groupingBy(
                                 each -> each.setting().reason(),
@@ -380,7 +396,8 @@ public final class ConfigLoader {
         Settings.merge(merged, tree);
     }
 
-    private void classify(KeyUsage finding) {
+    /** Rejects or records a key, or adds it to {@code ineffective} if it deserves a warning. */
+    private void classify(KeyUsage finding, List<KeyUsage> ineffective) {
         Setting setting = finding.setting();
         if (finding.isActive() && setting.effect() == Effect.REJECTED) {
             if (setting.path().matches("(service|check)\\..*")) {
@@ -391,8 +408,19 @@ public final class ConfigLoader {
                             "failed to parse %s: %s: %s; remove this setting to start the agent"
                                     .formatted(
                                             finding.source(), finding.path(), setting.reason())));
-        } else if (report != null && setting.effect() != Effect.IGNORED) {
-            report.supported().add("%s: %s".formatted(finding.source(), finding.path()));
+        } else if (!setting.isIgnored()) {
+            supportedKeys.add(finding.source() + ": " + finding.path());
+        } else if (finding.isActive()) {
+            if (isReporting && MESH_KEYS.contains(setting.path())) {
+                errors.add(
+                        ("%s: %s needs the service mesh, which registry does not have. Move "
+                                        + "this traffic off the mesh, and remove the setting")
+                                .formatted(finding.source(), finding.path()));
+            } else if (isReporting && setting.effect() == Effect.IGNORED) {
+                ignoredKeys.add(finding.path());
+            } else {
+                ineffective.add(finding);
+            }
         }
     }
 

@@ -23,7 +23,12 @@ record Setting(
         STARTUP,
         RELOAD,
         IGNORED,
+        MISSING,
         REJECTED
+    }
+
+    boolean isIgnored() {
+        return effect == Effect.IGNORED || effect == Effect.MISSING;
     }
 
     /**

@@ -14,7 +14,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
-import registry.agent.config.Setting.Effect;
 import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
@@ -158,8 +157,7 @@ record Settings(ObjectNode tree, Section section) {
         for (Setting setting : SettingsTable.settings(section)) {
             String key = setting.name();
             boolean isSet = has(key);
-            if (setting.effect() == Effect.IGNORED
-                    || (!isSet && setting.defaultValue().isEmpty())) {
+            if (setting.isIgnored() || (!isSet && setting.defaultValue().isEmpty())) {
                 continue;
             }
             String name = ConsulNamingStrategy.of(key);

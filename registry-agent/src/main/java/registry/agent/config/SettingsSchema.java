@@ -54,7 +54,7 @@ final class SettingsSchema {
     private static String description(Setting setting) {
         return switch (setting.effect()) {
             case STARTUP, RELOAD -> setting.description();
-            case IGNORED -> "No effect: " + setting.reason() + ".";
+            case IGNORED, MISSING -> "No effect: " + setting.reason() + ".";
             case REJECTED -> "Rejected: " + setting.reason() + ".";
         };
     }

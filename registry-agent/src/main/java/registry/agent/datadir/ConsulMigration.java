@@ -71,22 +71,12 @@ public final class ConsulMigration {
     }
 
     /**
-     * Returns a warning if an agent would ignore Consul's data in the directory, or if that cannot
-     * be determined. Changes nothing.
+     * Returns a warning if an agent would ignore Consul's data in the directory. Changes nothing.
      *
      * <p>The files do not show whether Consul or registry has the current data, because Consul may
      * have been started by accident. The warning therefore leaves that decision to the operator.
-     *
-     * @param dataDir the directory, or null if the configuration files name none
      */
-    public static Optional<String> importWarning(@Nullable Path dataDir) throws IOException {
-        String unchecked = "Cannot check whether Consul's data would be imported, because ";
-        if (dataDir == null) {
-            return Optional.of(unchecked + "the files do not set data_dir");
-        }
-        if (!Files.notExists(dataDir) && !Files.isExecutable(dataDir)) {
-            return Optional.of(unchecked + "this user cannot read " + dataDir);
-        }
+    public static Optional<String> importWarning(Path dataDir) throws IOException {
         if (!hasOwnData(dataDir)
                 || !hasConsulData(dataDir)
                 || Files.exists(dataDir.resolve(MARKER_FILE))) {

@@ -926,7 +926,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void reportListsSupportedKeysWarningsAndErrors() throws ConfigException {
+    void reportListsSupportedIgnoredAndRejectedKeys() throws ConfigException {
         sources.write(
                         "d/a.hcl",
                         """
@@ -937,38 +937,16 @@ class ConfigLoaderTest {
                 .write("d/b.json", "{\"services\": [{\"name\": \"web\", \"prt\": 80}]}")
                 .write("d/c.json", "{\"service\": {\"name\": \"db\"}}");
         ConfigLoader.Report report =
-                ConfigLoader.report(List.of(directory.resolve("d").toString()), "");
+                ConfigLoader.report(
+                        ConfigSources.files(List.of(directory.resolve("d").toString()), ""));
         assertThat(report.rejected())
                 .singleElement()
                 .asString()
                 .contains("b.json", "services[0].prt");
-        assertThat(report.warnings())
-                .satisfiesExactly(
-                        first -> assertThat(first).contains("a.hcl: connect has no effect"),
-                        second -> assertThat(second).contains("connectAware"));
+        assertThat(report.ignored()).containsExactly("connect");
         assertThat(report.supported())
                 .anySatisfy(line -> assertThat(line).endsWith("a.hcl: bind_addr"))
                 .anySatisfy(line -> assertThat(line).endsWith("c.json: service.name"));
-    }
-
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            value = {
-                "connect { enabled = true }                | true",
-                "server = true                             | true",
-                "server = true connect { enabled = false } | false",
-                "server = false                            | false"
-            })
-    void onlyReportWarnsAboutMeshClientsIfConsulMayRunTheMesh(String hcl, boolean warns)
-            throws ConfigException {
-        sources.file("a.hcl", hcl);
-        List<String> paths = List.of(directory.resolve("a.hcl").toString());
-
-        assertThat(ConfigLoader.report(paths, "").warnings())
-                .filteredOn(warning -> warning.contains("Traefik with connectAware"))
-                .hasSize(warns ? 1 : 0);
-        assertThat(sources.warnings()).noneMatch(warning -> warning.contains("connectAware"));
     }
 
     // The following tests cover bind, advertise and client addresses.

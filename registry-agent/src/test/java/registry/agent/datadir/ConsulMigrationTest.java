@@ -196,8 +196,7 @@ class ConsulMigrationTest {
     }
 
     @Test
-    void warnsIfDataDirIsUnknownButNotIfItIsNew() throws Exception {
-        assertThat(ConsulMigration.importWarning(null)).get().asString().contains("data_dir");
+    void doesNotWarnIfDataDirIsNew() throws Exception {
         assertThat(ConsulMigration.importWarning(dir.resolve("missing"))).isEmpty();
     }
 

@@ -5,11 +5,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import registry.agent.Agent;
 import registry.agent.Version;
 import registry.agent.config.AgentFlags;
@@ -17,7 +17,8 @@ import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.config.NotConfiguredException;
-import registry.agent.datadir.ConsulMigration;
+import registry.agent.migration.MigrationCheck;
+import registry.agent.migration.MigrationReport;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
@@ -61,9 +62,14 @@ public final class OfflineCommands {
     }
 
     public static ConfigSources sources(Flags flags) {
+        return sources(flags, List.of());
+    }
+
+    private static ConfigSources sources(Flags flags, List<String> morePaths) {
+        List<String> paths = flags.inOrder(Set.of("config-file", "config-dir"));
         return new ConfigSources(
                 flags.isOn("dev"),
-                flags.inOrder(Set.of("config-file", "config-dir")),
+                Stream.concat(paths.stream(), morePaths.stream()).toList(),
                 flags.get("config-format"),
                 flags.all("hcl"),
                 AgentFlags.settings(flags.given()));
@@ -75,19 +81,23 @@ public final class OfflineCommands {
      *
      * @param agentFlags the unparsed flags of the {@code agent} command
      */
-    public static void validate(Flags flags, Terminal terminal, Flags agentFlags)
-            throws IOException {
+    public static void validate(Flags flags, Terminal terminal, Flags agentFlags) {
         boolean hasPid = flags.isGiven("pid");
         if (hasPid && (!flags.arguments().isEmpty() || flags.isOn("from-consul"))) {
             throw CommandException.usageError(
                     "-pid cannot be combined with files or -from-consul.");
         }
+        if (flags.isOn("from-consul")) {
+            checkMigration(flags, terminal);
+            return;
+        }
+        for (String name : flags.given().keySet()) {
+            if (agentFlags.names().contains(name) && !name.equals("config-format")) {
+                throw CommandException.usageError("-%s requires -from-consul.".formatted(name));
+            }
+        }
         if (!hasPid && flags.arguments().isEmpty()) {
             throw new CommandException("Must specify at least one config file or directory");
-        }
-        if (flags.isOn("from-consul")) {
-            report(flags, terminal);
-            return;
         }
         ConfigLoader.Validation result =
                 hasPid
@@ -144,35 +154,17 @@ public final class OfflineCommands {
                 given.flags());
     }
 
-    private static void report(Flags flags, Terminal terminal) throws IOException {
-        ConfigLoader.Report report =
-                ConfigLoader.report(flags.arguments(), flags.get("config-format"));
-        List<String> warnings = new ArrayList<>(report.warnings());
-        ConsulMigration.importWarning(report.dataDir()).ifPresent(warnings::addFirst);
+    private static void checkMigration(Flags flags, Terminal terminal) {
+        MigrationReport report = MigrationCheck.run(sources(flags, flags.arguments()));
+        boolean hasFailed = !report.rejected().isEmpty();
+        var printer = new MigrationReportPrinter(report, terminal);
         if (flags.isJson()) {
-            terminal.printJson(
-                    new TreeMap<>(
-                            Map.of(
-                                    "Rejected",
-                                    report.rejected(),
-                                    "Warnings",
-                                    warnings,
-                                    "Supported",
-                                    report.supported())));
-        } else {
-            printSection(terminal, "Rejected (the agent will not start):", report.rejected());
-            printSection(terminal, "Ignored settings and other warnings:", warnings);
-            printSection(terminal, "Supported:", report.supported());
+            printer.printJson();
+        } else if (hasFailed || !flags.isOn("quiet")) {
+            printer.printText();
         }
-        if (!report.rejected().isEmpty()) {
+        if (hasFailed) {
             throw new CommandException("");
-        }
-    }
-
-    private static void printSection(Terminal terminal, String title, List<String> lines) {
-        if (!lines.isEmpty()) {
-            terminal.println(title);
-            lines.forEach(line -> terminal.println("  " + line));
         }
     }
 

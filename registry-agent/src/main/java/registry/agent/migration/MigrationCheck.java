@@ -1,0 +1,141 @@
+package registry.agent.migration;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ConfigSources;
+import registry.agent.datadir.ConsulMigration;
+import registry.common.os.DurableFiles;
+
+/**
+ * Checks whether a host that runs Consul would work with registry. The check binds no port and
+ * writes no file, so it can run next to Consul.
+ */
+public final class MigrationCheck {
+    /** The merged settings, including those that the agent ignores. */
+    private final JsonNode settings;
+
+    private final List<String> unchecked = new ArrayList<>();
+    private final List<String> warnings;
+    private final List<String> rejected;
+
+    private MigrationCheck(ConfigLoader.Report loaded) {
+        settings = loaded.settings();
+        warnings = new ArrayList<>(loaded.warnings());
+        rejected = new ArrayList<>(loaded.rejected());
+    }
+
+    /** Checks the files and flags of a Consul agent. Invalid input is reported, not thrown. */
+    public static MigrationReport run(ConfigSources sources) {
+        ConfigLoader.Report loaded = ConfigLoader.report(sources);
+        var check = new MigrationCheck(loaded);
+        if (loaded.config() == null) {
+            check.unchecked.add("Everything else, because the configuration cannot be loaded");
+        } else {
+            check.checkHost(loaded.config());
+        }
+        return new MigrationReport(
+                loaded.supported(),
+                loaded.ignored(),
+                List.copyOf(check.unchecked),
+                List.copyOf(check.warnings),
+                List.copyOf(check.rejected));
+    }
+
+    private void checkHost(AgentConfig config) {
+        listUnchecked(config);
+        if (!config.node().devMode()) {
+            checkDataDir();
+        }
+        checkClusterFormation(config);
+        if (config.node().server()) {
+            checkFederation(config);
+        }
+    }
+
+    private void listUnchecked(AgentConfig config) {
+        unchecked.add(
+                "Flags of Consul that you did not pass to this command: see \"systemctl cat consul\"");
+        unchecked.add("The other hosts, and the connections to them: run this check on every host");
+        // Consul 1.14 and later enable the mesh on servers by default.
+        if (settings.at("/connect/enabled").asBoolean(config.node().server())) {
+            unchecked.add(
+                    "Whether applications use the service mesh, which registry does not have: look "
+                            + "for proxies with \"registry snapshot inspect\", and for clients that "
+                            + "need a mesh certificate, such as Traefik with connectAware");
+        }
+        if (config.ui().enabled() && config.http().allowedHosts().isEmpty()) {
+            unchecked.add(
+                    "The DNS names under which browsers open the web UI: add them to "
+                            + "http_config.allowed_hosts when you switch");
+        }
+    }
+
+    private void checkDataDir() {
+        String name = settings.path("data_dir").asText();
+        if (name.isEmpty()) {
+            warnings.add(
+                    "data_dir is not set, and the agent does not start without it. To check "
+                            + "whether Consul's data would be imported, pass Consul's -data-dir flag");
+            return;
+        }
+        Path dataDir = Path.of(name);
+        String subject = "Whether Consul's data would be imported: ";
+        if (!Files.notExists(dataDir) && !Files.isExecutable(dataDir)) {
+            unchecked.add(subject + "this user cannot read " + dataDir);
+            return;
+        }
+        try {
+            ConsulMigration.importWarning(dataDir).ifPresent(warnings::add);
+        } catch (IOException e) {
+            unchecked.add(subject + DurableFiles.explain(e));
+        }
+    }
+
+    /** Warns about settings that a running Consul cluster can do without, unlike a new cluster. */
+    private void checkClusterFormation(AgentConfig config) {
+        int expectedServers = config.server().bootstrapExpect();
+        if (config.node().server() && expectedServers == 0) {
+            warnings.add(
+                    "bootstrap_expect is not set on this server. The servers form a new cluster, "
+                            + "which cannot elect a leader unless bootstrap_expect is set "
+                            + "somewhere. Set it to the number of servers, on every server");
+        }
+        if (expectedServers != 1
+                && settings.path("retry_join").isEmpty()
+                && settings.path("start_join").isEmpty()) {
+            warnings.add(
+                    "retry_join is not set, and Consul's list of members is not imported. This "
+                            + "agent stays alone unless another agent joins it. List the servers "
+                            + "in retry_join");
+        }
+    }
+
+    private void checkFederation(AgentConfig config) {
+        boolean joinsWan = !config.wan().servers().isEmpty();
+        String oneWayRule =
+                "WAN join is one-way, so this server reaches only the datacenters in its own "
+                        + "retry_join_wan. List the servers of every other datacenter that "
+                        + "\"consul members -wan\" shows";
+        if (joinsWan) {
+            warnings.add("A " + oneWayRule);
+        } else {
+            unchecked.add("Whether there are other datacenters: a " + oneWayRule);
+        }
+        String primary = settings.path("primary_datacenter").asText();
+        boolean isSecondary =
+                !primary.isEmpty() && !primary.equalsIgnoreCase(config.node().datacenter());
+        if (isSecondary && config.acl().server().enabled() && !joinsWan) {
+            rejected.add(
+                    ("primary_datacenter is \"%s\", but retry_join_wan has no address, so this "
+                                    + "server cannot replicate ACLs. List the servers of \"%s\" in "
+                                    + "retry_join_wan")
+                            .formatted(primary, primary));
+        }
+    }
+}

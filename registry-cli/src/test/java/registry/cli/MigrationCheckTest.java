@@ -1,0 +1,177 @@
+package registry.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.json.Json;
+import registry.cli.CommandLine.Result;
+
+/** Tests {@code validate -from-consul}. */
+class MigrationCheckTest {
+    @TempDir private Path directory;
+    @AutoClose private CommandLine line;
+
+    @BeforeEach
+    void start() throws IOException {
+        line = new CommandLine();
+    }
+
+    /** Checks a client agent that passes without warnings, after adding settings and flags. */
+    private Result check(String hcl, String flags) throws IOException {
+        Files.writeString(
+                directory.resolve("base.hcl"),
+                """
+                bind_addr = "127.0.0.1" node_name = "n1" retry_join = ["127.0.0.2"] data_dir = "%s/data"
+                """
+                        .formatted(directory));
+        Files.writeString(directory.resolve("consul.env"), "");
+        Files.writeString(directory.resolve("site.hcl"), hcl);
+        return run("-from-consul %s %s".formatted(directory, flags));
+    }
+
+    private Result run(String arguments) {
+        return line.run(("validate " + arguments).strip().split(" +", -1));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    ''                               | ''                          | Supported | base.hcl: bind_addr
+                    ''                               | -server -bootstrap-expect 3 | Supported | command line: server
+                    ''                               | -server                     | Warnings  | bootstrap_expect is not set
+                    ''                               | -hcl=server=true            | Warnings  | bootstrap_expect is not set
+                    ''                               | -data-dir=                  | Warnings  | data_dir is not set
+                    ''                               | -raft-protocol=2            | Ignored   | raft_protocol
+                    ''                               | -segment=a                  | Rejected  | remove this setting
+                    bootstrap_expect = 3             | ''                          | Rejected  | requires 'server = true'
+                    bootstrap_expect = 3             | -server                     | Unchecked | WAN join is one-way
+                    retry_join_wan = ["127.0.0.3"]   | -server -bootstrap          | Warnings  | WAN join is one-way
+                    enable_syslog = true             | ''                          | Warnings  | enable_syslog has no effect
+                    limits { rpc_rate = 5 }          | ''                          | Warnings  | not rate limited
+                    connect { enabled = true }       | ''                          | Unchecked | connectAware
+                    ui = true                        | ''                          | Unchecked | allowed_hosts
+                    ports { http = -1 https = 8501 } | ''                          | Rejected  | set cert_file and key_file
+                    primary_gateways = ["127.0.0.3"] | ''                          | Rejected  | needs the service mesh
+                    service { name = "a" connect { sidecar_service {} } } | ''     | Rejected  | service.connect needs the service mesh
+                    service { name = "a" connect { native = false } }     | ''     | Supported | service.name
+                    """)
+    void reportsSettingInItsSection(String hcl, String flags, String section, String text)
+            throws IOException {
+        Result result = check(hcl, flags + " -format=json");
+
+        JsonNode report = Json.tree(result.out().getBytes(StandardCharsets.UTF_8));
+        assertThat(report.path(section).toString()).contains(text);
+        for (String problems : List.of("Warnings", "Rejected")) {
+            assertThat(report.path(problems)).hasSize(problems.equals(section) ? 1 : 0);
+        }
+        assertThat(result.code()).isEqualTo(section.equals("Rejected") ? 1 : 0);
+        assertThat(report.path("Valid").asBoolean()).isEqualTo(result.code() == 0);
+        assertThat(result.err()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "true,  -server -datacenter=dc2, 1",
+        "true,  -server -datacenter=dc2 -retry-join-wan=127.0.0.3, 0",
+        "true,  -server -datacenter=dc2 -join-wan=127.0.0.3, 0",
+        "true,  -server -datacenter=dc1, 0",
+        "true,  -datacenter=dc2, 0",
+        "false, -server -datacenter=dc2, 0"
+    })
+    void rejectsSecondaryServerThatCannotReplicateAcls(boolean acls, String flags, int code)
+            throws IOException {
+        Result result =
+                check("primary_datacenter = \"DC1\" acl { enabled = %s }".formatted(acls), flags);
+
+        assertThat(result.code()).isEqualTo(code);
+        assertThat(result.out().contains("List the servers of \"DC1\"")).isEqualTo(code == 1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "server = true, true",
+        "server = true connect { enabled = false }, false",
+        "'', false"
+    })
+    void mentionsMeshOnlyIfConsulMayRunIt(String hcl, boolean mentions) throws IOException {
+        assertThat(check(hcl, "").out().contains("service mesh")).isEqualTo(mentions);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "'', true",
+        "-server -bootstrap-expect=3, true",
+        "-server -bootstrap, false",
+        "-join=127.0.0.2, false",
+        "-retry-join=127.0.0.2, false"
+    })
+    void warnsIfAgentHasNothingToJoin(String flags, boolean warns) {
+        Result result = run("-from-consul -bind=127.0.0.1 " + flags);
+
+        assertThat(result.code()).isZero();
+        assertThat(result.out().contains("retry_join is not set")).isEqualTo(warns);
+    }
+
+    @Test
+    void endsWithRejectionsAndVerdict() throws IOException {
+        String harmless = "raft_protocol = 2 ports { grpc = 8502 } acl { token_ttl = \"1s\" }";
+
+        assertThat(check(harmless, "").out())
+                .startsWith("Ignored settings: acl.token_ttl, ports.grpc, raft_protocol\n\n")
+                .endsWith("\nPASSED: This check found nothing that would stop this host.\n");
+        assertThat(check(harmless, "-syslog -server").out().lines().toList().getLast())
+                .startsWith("PASSED WITH WARNINGS: Review the 2 warnings");
+        assertThat(check(harmless, "-syslog -segment=a").out())
+                .containsSubsequence("Not checked:", "Warnings:", "Rejected:", "segment", "FAILED:")
+                .endsWith("Fix the problem under \"Rejected\", and repeat this check.\n");
+        try (Stream<Path> files = Files.list(directory)) {
+            assertThat(files).hasSize(3);
+        }
+    }
+
+    @Test
+    void printsOnlyFailuresWithQuiet() throws IOException {
+        assertThat(check("", "-quiet -syslog")).isEqualTo(new Result(0, "", ""));
+        assertThat(check("", "-quiet -segment=a").out()).contains("FAILED");
+    }
+
+    @Test
+    void drawsNoConclusionsFromPartOfTheConfiguration() throws IOException {
+        Result result = check("server = true prts = 1", "-bootstrap-expect=3");
+
+        assertThat(result.code()).isOne();
+        assertThat(result.out())
+                .contains("invalid config key prts", "Everything else")
+                .doesNotContain("requires 'server = true'");
+    }
+
+    @Test
+    void failsIfDirectoryHasNoConfiguration() {
+        Result result = run("-from-consul -config-dir " + directory);
+
+        assertThat(result.code()).isOne();
+        assertThat(result.out()).contains("no agent settings").doesNotContain("registry setup");
+    }
+
+    @Test
+    void plainValidateRejectsAgentFlags() {
+        Result result = run("-server " + directory);
+
+        assertThat(result.code()).isOne();
+        assertThat(result.err()).contains("-server requires -from-consul");
+    }
+}
