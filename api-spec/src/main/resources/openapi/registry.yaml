@@ -1018,7 +1018,7 @@ paths:
       tags: [agent]
       summary: Join a cluster
       description: |-
-        Makes this agent join the cluster of the agent at the given address.
+        Makes this agent join the cluster of the agent at the given address. If a DNS name has several addresses, the agent tries all of them.
 
         Required ACL: `agent:write`.
       responses:

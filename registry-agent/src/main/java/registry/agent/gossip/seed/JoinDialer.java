@@ -24,8 +24,8 @@ import registry.common.net.IpAddresses;
  */
 public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**
-     * Connects to each address in turn, and returns the addresses at which an agent responded.
-     * Blocks until all addresses have been tried.
+     * Connects to each address in turn, and returns the addresses at which an agent responded. A
+     * host name stands for all of its IP addresses. Blocks until all addresses have been tried.
      *
      * @throws ApiException if no agent responded. The message contains one error for each address.
      */
@@ -33,11 +33,21 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
         List<Seed> reachable = new ArrayList<>();
         List<String> errors = new ArrayList<>();
         for (String address : addresses) {
+            List<InetSocketAddress> targets;
             try {
-                reachable.add(Seed.joinAddress(dial(address)));
-                seeds.add(address);
+                targets = resolve(address);
             } catch (IOException e) {
                 errors.add(e.getMessage());
+                continue;
+            }
+            for (InetSocketAddress target : targets) {
+                try {
+                    dial(target);
+                    reachable.add(Seed.joinAddress(target));
+                    seeds.add(address);
+                } catch (IOException e) {
+                    errors.add(e.getMessage());
+                }
             }
         }
         if (reachable.isEmpty()) {
@@ -53,20 +63,22 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
                 "%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
     }
 
-    private InetSocketAddress dial(String address) throws IOException {
+    private List<InetSocketAddress> resolve(String address) throws IOException {
         String host = HostPort.parse(address, 0).host();
-        InetSocketAddress target;
         try {
-            target = seeds.resolve(address).getFirst();
+            return seeds.resolve(address);
         } catch (UnknownHostException e) {
             throw new IOException(
                     "Failed to resolve " + host + ": lookup " + host + ": no such host", e);
         }
+    }
+
+    private void dial(InetSocketAddress target) throws IOException {
+        String ip = IpAddresses.shortest(target.getAddress());
         try {
             sockets.probe(target, GossipTcp.CONNECT_TIMEOUT_MILLIS);
-            return target;
         } catch (HandshakeRejectedException e) {
-            throw new IOException("Failed to join " + host + ": " + e.getMessage(), e);
+            throw new IOException("Failed to join " + ip + ": " + e.getMessage(), e);
         } catch (IOException e) {
             String reason =
                     switch (e) {
@@ -79,7 +91,7 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
                     };
             throw new IOException(
                     "Failed to join %s: dial tcp %s: %s"
-                            .formatted(host, IpAddresses.withPort(host, target.getPort()), reason),
+                            .formatted(ip, IpAddresses.withPort(ip, target.getPort()), reason),
                     e);
         }
     }
