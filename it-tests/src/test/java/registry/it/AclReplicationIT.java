@@ -42,6 +42,34 @@ final class AclReplicationIT {
                 .prepare();
     }
 
+    /** A datacenter becomes such a secondary if it is renamed without its primary_datacenter. */
+    @Test
+    void secondaryWithoutJoinListRejectsBootstrapAndReportsThatItReplicatesNothing()
+            throws Exception {
+        try (var server =
+                AgentProcess.agent()
+                        .with("primary_datacenter", "dc1")
+                        .denyByDefault("initial_management", ROOT)
+                        .start()) {
+            awaitText(server, "/v1/acl/token/self", ROOT);
+            server.kill();
+            server.reconfigure("datacenter", "dc2");
+            server.restart();
+
+            assertThat(server.sendAs("", "PUT", "/v1/acl/bootstrap", "").text())
+                    .contains("ACLs must be bootstrapped in the primary datacenter dc1");
+            awaitText(server, "/v1/acl/replication", "retry_join_wan is not set");
+            awaitText(server, "/v1/health/summary", "replicates nothing");
+            assertThat(run(server, "status").out())
+                    .containsIgnoringWhitespaces("replicates nothing from primary datacenter dc1");
+
+            server.kill();
+            server.reconfigure("primary_datacenter", "dc2");
+            server.restart();
+            assertThat(server.sendAs(ROOT, "PUT", "/v1/acl/token", "{}").status()).isEqualTo(200);
+        }
+    }
+
     @Test
     void enforcesReplicatedTokensWhenPrimaryFailsOrLosesItsData() throws Exception {
         int[] first = Ports.free(5);

@@ -119,13 +119,13 @@ final class ClusterComponents {
                 config.wan().servers().isEmpty()
                         ? null
                         : closer.register(new WanDirectory(config, tls, storage.keyring));
-        if (datacenters != null && !config.wan().primary().isEmpty()) {
-            WanDirectory directory = datacenters;
+        if (!config.wan().primary().isEmpty()) {
+            // Even without a path to the primary, a secondary must not act as the ACL authority.
             server.startAclReplication(
                     new PrimaryDatacenter(
                             config.wan().primary(),
-                            datacenters,
-                            () -> replicationToken(storage, directory)));
+                            datacenters == null ? Datacenters.NONE : datacenters,
+                            () -> replicationToken(storage)));
         }
         var rpc = closer.register(createForwarder(server, storage, transport));
         router = rpc;
@@ -140,11 +140,14 @@ final class ClusterComponents {
      * Returns the ACL replication token. The token is withheld unless remote servers are
      * authenticated, because any host at a configured address could otherwise obtain it.
      *
-     * @throws ApiException if neither {@code verify_outgoing} nor enforced gossip encryption
-     *     authenticates the remote servers
+     * @throws ApiException if there are no remote servers, or neither {@code verify_outgoing} nor
+     *     enforced gossip encryption authenticates them
      */
-    private String replicationToken(NodeStorage storage, WanDirectory directory) {
-        if (!directory.authenticatesServers()) {
+    private String replicationToken(NodeStorage storage) {
+        if (datacenters == null) {
+            throw ApiException.rejected("retry_join_wan is not set");
+        }
+        if (!datacenters.authenticatesServers()) {
             throw ApiException.rejected(
                     "cannot send acl.tokens.replication over an unauthenticated connection; "
                             + "on this server, either enable verify_outgoing, or set encrypt "
@@ -267,9 +270,9 @@ final class ClusterComponents {
         return datacenters == null ? List.of() : datacenters.members();
     }
 
-    /** Returns the {@link WanDirectory#warning}, or empty if there is none. */
+    /** Returns the problem with {@code retry_join_wan}, or empty if there is none. */
     Optional<String> wanWarning() {
-        return datacenters == null ? Optional.empty() : datacenters.warning();
+        return datacenters == null ? config.wan().replicationProblem() : datacenters.warning();
     }
 
     void onWanWarningChange(Runnable listener) {

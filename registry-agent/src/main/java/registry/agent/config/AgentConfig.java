@@ -6,6 +6,7 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -248,11 +249,26 @@ public record AgentConfig(
 
     /**
      * The settings for federation with other datacenters. {@code primary} is the datacenter from
-     * which this server replicates ACLs. It is empty on a client agent and on a server that does
-     * not replicate ACLs.
+     * which this server replicates ACLs. It is empty on a client agent and on a server that has no
+     * ACLs or is not in a secondary datacenter.
      */
     public record Wan(
-            List<String> servers, Duration interval, boolean translateAddrs, String primary) {}
+            List<String> servers, Duration interval, boolean translateAddrs, String primary) {
+        /**
+         * Returns a message about {@code retry_join_wan}, with a remedy, if this is a server of a
+         * secondary datacenter and that list is empty.
+         */
+        public Optional<String> replicationProblem() {
+            if (primary.isEmpty() || !servers.isEmpty()) {
+                return Optional.empty();
+            }
+            return Optional.of(
+                    ("no address is set, so this server replicates nothing from primary datacenter %1$s. "
+                                    + "List the servers of %1$s in retry_join_wan, or set primary_datacenter to "
+                                    + "this server's own datacenter")
+                            .formatted(primary));
+        }
+    }
 
     /** The values of {@code dns_config.soa}, in seconds. */
     public record Soa(int refresh, int retry, int expire, int minTtl) {}

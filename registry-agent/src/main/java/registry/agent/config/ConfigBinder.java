@@ -176,29 +176,26 @@ record ConfigBinder(
                             + "only servers connect to other datacenters");
             servers.clear();
         }
-        return new AgentConfig.Wan(
-                List.copyOf(servers),
-                settings.getDuration("retry_interval_wan"),
-                settings.getBoolean("translate_wan_addrs"),
-                primary(datacenter, server && acl.server().enabled(), !servers.isEmpty()));
+        var wan =
+                new AgentConfig.Wan(
+                        List.copyOf(servers),
+                        settings.getDuration("retry_interval_wan"),
+                        settings.getBoolean("translate_wan_addrs"),
+                        server && acl.server().enabled() ? primary(datacenter) : "");
+        wan.replicationProblem()
+                .ifPresent(problem -> warnings.accept("retry_join_wan: " + problem));
+        return wan;
     }
 
     /**
      * Returns the datacenter from which ACLs are replicated, or an empty string if there is none.
      */
-    private String primary(String datacenter, boolean isServerWithAcls, boolean isFederated) {
-        String primary = settings.getString("primary_datacenter").toLowerCase(Locale.ROOT);
-        if (primary.equals(datacenter) || !isServerWithAcls) {
-            return "";
+    private String primary(String datacenter) {
+        String primary = settings.getString("primary_datacenter");
+        if (primary.isEmpty()) {
+            primary = settings.getString("acl_datacenter");
         }
-        if (!primary.isEmpty() && !isFederated) {
-            warnings.accept(
-                    ("primary_datacenter: \"%s\" has no effect without retry_join_wan, so this "
-                                    + "datacenter will not replicate ACLs")
-                            .formatted(primary));
-            return "";
-        }
-        return primary;
+        return primary.equalsIgnoreCase(datacenter) ? "" : primary.toLowerCase(Locale.ROOT);
     }
 
     private String datacenter() {

@@ -925,6 +925,26 @@ class ConfigLoaderTest {
         assertThat(acl.tokens().secrets()).containsEntry(AgentTokenType.AGENT, "a");
     }
 
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    server=true  acl{enabled=true} primary_datacenter="DC0"      | dc0 | true
+                    server=true  acl{enabled=true} primary_datacenter="DC1"      | ''  | false
+                    server=false acl{enabled=true} primary_datacenter="dc0"      | ''  | false
+                    server=true  primary_datacenter="dc0"                        | ''  | false
+                    server=true  acl_datacenter="dc0"                            | dc0 | true
+                    server=true  acl_datacenter="dc0" primary_datacenter="dc1"   | ''  | false
+                    server=true  acl_datacenter="dc0" retry_join_wan=["1.2.3.4"] | dc0 | false
+                    """)
+    void recognizesSecondaryWithOrWithoutJoinList(String file, String primary, boolean hasProblem)
+            throws ConfigException {
+        var wan = sources.file("f.hcl", file).config().wan();
+        assertThat(wan.primary()).isEqualTo(primary);
+        assertThat(wan.replicationProblem().isPresent()).isEqualTo(hasProblem);
+    }
+
     @Test
     void reportListsSupportedIgnoredAndRejectedKeys() throws ConfigException {
         sources.write(
