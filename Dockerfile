@@ -43,6 +43,12 @@ ENTRYPOINT ["tini", "--", "registry-haproxy"]
 CMD ["run", "-exec"]
 
 FROM base AS agent
+# Health checks and scripts that were written for Consul's image also use its jq, nc and wget. That wget is BusyBox's.
+# With GNU wget, --spider sends a HEAD request, which the API rejects.
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends busybox jq netcat-openbsd \
+    && rm -rf /var/lib/apt/lists/* \
+    && ln -s /usr/bin/busybox /usr/local/bin/wget
 # The user and group IDs are those of Consul's image, so existing volumes keep their owner. Mode 1777 lets the
 # container run as any other user.
 RUN groupadd --gid 1000 consul \

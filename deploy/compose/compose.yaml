@@ -22,7 +22,7 @@ x-server: &server
 
 x-client: &client
   <<: *agent
-  command: agent -retry-join=server1 -retry-join=server2 -retry-join=server3
+  command: agent -client=0.0.0.0 -retry-join=server1 -retry-join=server2 -retry-join=server3
 
 x-backend: &backend
   image: docker.io/library/busybox:1.37
@@ -47,38 +47,37 @@ services:
     hostname: server3
     volumes: ["server3:/consul/data"]
 
-  # HAProxy and each backend have their own client agent and share its network namespace, as if both ran on one host.
+  # HAProxy and each backend have their own client agent. They reach each other by name, because a container that
+  # shares another one's network namespace loses its network when that one restarts.
   node1:
     <<: *client
     hostname: node1
-    volumes: ["./web.hcl:/consul/config/web.hcl:ro,z"]
+    volumes: ["./node1:/consul/config:ro,z"]
   web1:
     <<: *backend
     environment: {NAME: web1}
-    network_mode: service:node1
   node2:
     <<: *client
     hostname: node2
-    volumes: ["./web.hcl:/consul/config/web.hcl:ro,z"]
+    volumes: ["./node2:/consul/config:ro,z"]
   web2:
     <<: *backend
     environment: {NAME: web2}
-    network_mode: service:node2
 
   lb:
     <<: *client
     hostname: lb
-    ports: ["127.0.0.1:8080:8080"]
   haproxy:
     image: ${HAPROXY_IMAGE:-registry-haproxy}
     pull_policy: never
     build:
       context: ../..
       target: haproxy
-    network_mode: service:lb
-    volumes: ["./registry-haproxy.yaml:/etc/registry-haproxy.yaml:ro,z"]
+    command: run -exec -config /config/registry-haproxy.yaml
+    ports: ["127.0.0.1:8080:8080"]
+    volumes: ["./haproxy:/config:ro,z"]
     healthcheck:
-      test: [CMD, curl, --fail, --silent, "http://127.0.0.1:8080/"]
+      test: [CMD, curl, --fail, --silent, "http://127.0.0.1:8080/ready"]
       interval: 5s
       start_period: 2m
 

@@ -17,13 +17,14 @@ docker run --rm --publish 127.0.0.1:8500:8500 $images/registry-agent:$version
 For a Linux host, download a package or tarball from the $releases. To build from source, use the commands below."
 sed -i "s|^No release has been published yet\.|${start//$'\n'/\\n}|" README.md
 
+# Commands name the version of an image, because a release candidate does not have the tag "latest".
 find README.md docs -name '*.md' -exec sed -i -E -z \
     -e "s,No release has been published yet\.,The packages and tarballs are on the $releases.,g" \
     -e "s,\[releases page\]\([^)]*\),$releases,g" \
     -e 's,`OWNER` is the [^.]*\. ?,,' \
     -e 's,The example builds the images from the source tree[^.]*\.[^.]*\.,The example downloads the published images.,' \
     -e "s,ghcr\.io/[^/]+/registry-,$images/registry-,g" \
-    -e "s,($images/registry-agent):[0-9]\S*,\1:$version,g" \
+    -e "s,($images/registry-(agent|haproxy))(:[0-9][-.[:alnum:]]*)?([\"[:space:]]),\1:$version\4,g" \
     -e "s,repository=\S+ version=\S+,repository=$repository version=$version," \
     -e "s,<groupId>[^<]*(</groupId>\s*<artifactId>test-kit</artifactId>\s*<version>)[^<]*,<groupId>$group\1$version," \
     {} +

@@ -12,9 +12,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 read -ra docker <<<"${DOCKER:-docker}"
 read -ra compose <<<"${COMPOSE:-${docker[*]} compose}"
 name=registry-images-test
-compose+=(--project-name "$name" --file deploy/compose/compose.yaml)
 export AGENT_IMAGE=registry-agent HAPROXY_IMAGE=registry-haproxy
 work=$(mktemp -d)
+# The test edits the example, so it runs a copy.
+mkdir "$work/deploy"
+cp -R deploy/compose "$work/deploy"
+compose+=(--project-name "$name" --file "$work/deploy/compose/compose.yaml")
 server=(agent -server -bootstrap-expect=1 -bind=127.0.0.1)
 
 fail() {
@@ -71,6 +74,21 @@ test_default_command() {
     await 0 "${docker[@]}" inspect --format '{{.State.ExitCode}}' "$name"
 }
 
+test_tools_of_consuls_image() {
+    local url=http://localhost:8500/v1/status/leader check
+    start_agent registry-agent
+    for check in "wget -q -O - $url" "wget -q --tries=1 --spider $url" 'nc -z 127.0.0.1 8500' "curl -s $url | jq -e ."; do
+        in_agent sh -c "$check" >/dev/null || fail "failed to run \"$check\""
+    done
+}
+
+test_docker_check() {
+    local socket=/var/run/docker.sock
+    local check="check { name = \"exec\" docker_container_id = \"$name\" args = [\"true\"] interval = \"1s\" }"
+    start_agent --volume "$socket:$socket" --env "CONSUL_GID=$(stat -c %g "$socket")" registry-agent "${server[@]}" -hcl "$check"
+    await passing in_agent sh -c 'curl -s http://127.0.0.1:8500/v1/agent/checks | jq -r .exec.Status'
+}
+
 test_data_dir_owned_by_root() {
     "${docker[@]}" run --rm --network none --volume "$work:/work:z" registry-agent mkdir -m 755 /work/data
     start_agent --volume "$work/data:/consul/data:z" registry-agent "${server[@]}"
@@ -124,34 +142,74 @@ passing_instances() {
     curl -fsS 'http://127.0.0.1:8500/v1/health/service/web?passing' | jq length
 }
 
-haproxy_reloads() {
-    "${compose[@]}" logs haproxy | grep -c 'reloaded configuration'
+problems() {
+    curl -fsS http://127.0.0.1:8500/v1/health/summary | jq -c .Problems
+}
+
+haproxy_health() {
+    "${docker[@]}" inspect --format '{{.State.Health.Status}}' "$("${compose[@]}" ps --quiet haproxy)"
+}
+
+failed_percent() {
+    "${compose[@]}" exec -T haproxy cat /var/lib/registry-haproxy/status.json | jq '.services[0].failedPercent'
+}
+
+# Runs a Compose command, and prints its output only if it fails.
+quiet_compose() {
+    "${compose[@]}" "$@" >"$work/compose.log" 2>&1 || fail "$(<"$work/compose.log")"
 }
 
 test_compose() {
-    "${compose[@]}" up --detach --no-build >"$work/compose.log" 2>&1 || fail "$(<"$work/compose.log")"
+    local service
+    quiet_compose up --wait --no-build
+    curl -fsS -o /dev/null http://127.0.0.1:8080/
     await 'web1 web2' responding_backends
     await 200 curl -s -o /dev/null -w '%{http_code}' http://localhost:8500/ui/
+    [[ $(problems) == '[]' ]] || fail "the new cluster reports problems: $(problems)"
 
-    "${compose[@]}" exec -T haproxy sh -c 'kill -HUP 1'
-    await 1 haproxy_reloads
+    # On a slow host, HAProxy starts long before the backends. Its health check must not count as failing traffic then.
+    quiet_compose stop web1 web2
+    await unhealthy haproxy_health
+    [[ $(failed_percent) == 0 ]] || fail "the health check of the haproxy container counts as failed requests"
+    quiet_compose start web1 web2
+    await healthy haproxy_health
 
-    "${compose[@]}" stop web1 2>/dev/null
+    # Like many editors, sed replaces the file.
+    sed -i '$a\      - http-response set-header X-Edited yes' "$work/deploy/compose/haproxy/registry-haproxy.yaml"
+    quiet_compose exec -T haproxy sh -c 'kill -HUP 1'
+    await 1 sh -c 'curl -sI http://127.0.0.1:8080/ | grep -ci ^x-edited'
+    quiet_compose exec -T haproxy registry-haproxy status -config /config/registry-haproxy.yaml
+
+    for service in $("${compose[@]}" config --services); do
+        quiet_compose stop "$service"
+        quiet_compose start "$service"
+        quiet_compose up --wait --no-build
+        await 2 passing_instances
+        await 'web1 web2' responding_backends
+    done
+    await '[]' problems
+
+    quiet_compose stop web1
     [[ $(responding_backends) == web2 ]] || fail "requests failed after web1 was stopped"
     await 1 passing_instances
-    "${compose[@]}" start web1 2>/dev/null
+    quiet_compose start web1
     await 'web1 web2' responding_backends
 
     # New containers get new addresses. The servers keep their data.
     await true curl -s -X PUT -d blue http://127.0.0.1:8500/v1/kv/color
-    "${compose[@]}" down 2>/dev/null
-    "${compose[@]}" up --detach --no-build 2>/dev/null
+    quiet_compose down
+    quiet_compose up --wait --no-build
     await blue curl -s 'http://127.0.0.1:8500/v1/kv/color?raw'
     await 'web1 web2' responding_backends
     await 2 passing_instances
 }
 
-(($#)) || set -- default_command data_dir_owned_by_root privileged_port read_only_with_any_user root_without_capabilities test_cluster compose
+if ((!$#)); then
+    set -- default_command tools_of_consuls_image data_dir_owned_by_root privileged_port read_only_with_any_user \
+        root_without_capabilities test_cluster compose
+    # Podman has no socket by default.
+    [[ ${docker[0]} == *podman ]] || set -- docker_check "$@"
+fi
 for test; do
     "test_$test"
     remove_agent

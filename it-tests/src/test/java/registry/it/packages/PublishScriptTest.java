@@ -199,6 +199,13 @@ final class PublishScriptTest {
         assertThat(directory.resolve("docs/guides/containers.md"))
                 .content()
                 .contains("ghcr.io/acme/registry-agent", "downloads the published images");
+        for (String guide : List.of("containers.md", "testing.md")) {
+            String text = Files.readString(directory.resolve("docs/guides").resolve(guide));
+            assertThat(text.replace("\\\n", "").lines())
+                    .filteredOn(line -> line.matches("(docker run |new Consul).*"))
+                    .isNotEmpty()
+                    .allMatch(line -> line.matches(".*ghcr.io/acme/registry-\\w+:1.2.0([ \"].*)?"));
+        }
         assertThat(directory.resolve("docs/getting-started/install.md"))
                 .content()
                 .contains("repository=Acme/Tools version=1.2.0")
