@@ -11,14 +11,18 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.apache.commons.io.function.IOBiConsumer;
 import registry.api.HealthCheck;
+import registry.api.NodeService;
 import registry.server.acl.AclTables;
 import registry.server.acl.ReplicatedAclTable;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
+import registry.server.catalog.Instance;
 import registry.server.fsm.Fsm;
 import registry.server.kv.KvTable;
 import registry.server.preparedquery.QueryTable;
@@ -85,6 +89,34 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                 name,
                 new StateCodec.Size(name, 1, bytes),
                 (a, b) -> new StateCodec.Size(name, a.rows() + 1, a.bytes() + b.bytes()));
+    }
+
+    /**
+     * Returns the names of the registered mesh proxies and gateways by their {@code Kind}, such as
+     * {@code connect-proxy}. Unlike {@link #convert}, this method keeps only the catalog in memory.
+     */
+    default SortedMap<String, SortedSet<String>> meshServices() throws IOException {
+        var skipped = new TreeMap<String, Integer>();
+        var catalog = new SnapshotImporter(Math.max(1, meta().index()), "", skipped);
+        rows((type, value, bytes) -> {
+            if (MessageType.changesCatalog(type)) {
+                catalog.add(type, value);
+            }
+        });
+        var replay = new RaftLogReplayer(catalog.state(), skipped);
+        log((index, command) -> {
+            if (MessageType.changesCatalog(Byte.toUnsignedInt(command[0]))) {
+                replay.accept(index, command);
+            }
+        });
+        var names = new TreeMap<String, SortedSet<String>>();
+        for (Instance instance : replay.state().table(CatalogTable.INSTANCES).rows().values()) {
+            NodeService service = instance.service();
+            if (!service.kind().isEmpty()) {
+                names.computeIfAbsent(service.kind(), _ -> new TreeSet<>()).add(service.service());
+            }
+        }
+        return names;
     }
 
     /**

@@ -65,6 +65,11 @@ enum MessageType {
         return number < values().length ? values()[number] : null;
     }
 
+    static boolean changesCatalog(int number) {
+        MessageType type = of(number);
+        return type == REGISTER || type == DEREGISTER || type == TXN;
+    }
+
     static String title(int number) {
         MessageType type = of(number);
         return type == null ? "Unknown(" + number + ")" : type.title;

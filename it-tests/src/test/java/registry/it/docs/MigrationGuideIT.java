@@ -70,6 +70,54 @@ final class MigrationGuideIT {
         migrateTwice(3);
     }
 
+    @Test
+    void inspectionNamesTheRegisteredProxiesAndGateways() throws Exception {
+        startConsul(1);
+        Path snapshot = server.agent().directory().resolve("mesh.snap");
+        Files.write(snapshot, server.agent().get("/v1/snapshot").body());
+        assertThat(inspect(snapshot).err()).isEmpty();
+
+        String proxy =
+                """
+                {"Node": "%s", "Address": "127.0.0.9", "Service": {"Kind": "connect-proxy",
+                 "Service": "%s", "Port": 1, "Proxy": {"DestinationServiceName": "shop"}}}
+                """;
+        String gateway =
+                """
+                {"Node": "a", "Address": "127.0.0.9",
+                 "Service": {"Kind": "mesh-gateway", "Service": "edge", "Port": 2}}
+                """;
+        for (String registration :
+                List.of(
+                        proxy.formatted("a", "shop-proxy"),
+                        proxy.formatted("b", "shop-proxy"),
+                        proxy.formatted("b", "db-proxy"),
+                        proxy.formatted("retired", "old-proxy"),
+                        gateway)) {
+            GuideSite.put(server, "/v1/catalog/register", registration);
+        }
+        GuideSite.put(server, "/v1/catalog/deregister", "{\"Node\": \"retired\"}");
+        server.agent().kill();
+        // In the data directory, the registrations are log entries after Consul's last snapshot.
+        String warning = inspect(server.agent().dataDir()).err();
+        assertThat(warning)
+                .contains("will not work")
+                .contains("  connect-proxy: db-proxy, shop-proxy\n  mesh-gateway: edge\n");
+
+        server.agent().spawn();
+        await().ignoreExceptions()
+                .until(() -> server.agent().get("/v1/catalog/nodes?consistent").isOk());
+        Files.write(snapshot, server.agent().get("/v1/snapshot").body());
+        assertThat(inspect(snapshot).err()).isEqualTo(warning);
+    }
+
+    private Launcher.Result inspect(Path data) {
+        Launcher.Result result =
+                Launcher.run(server.agent().http(), "snapshot", "inspect", data.toString());
+        assertThat(result.exit()).as(result.all()).isZero();
+        return result;
+    }
+
     private void migrateTwice(int servers) throws Exception {
         startConsul(servers);
         changeData();

@@ -14,6 +14,8 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.SortedSet;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import registry.api.HealthCheck;
@@ -223,12 +225,14 @@ public final class SnapshotCommands {
         Path file = existingFile(flags);
         ObjectNode header;
         List<StateCodec.Size> sizes;
+        Map<String, SortedSet<String>> meshServices = Map.of();
         try {
             if (ConsulState.isAt(file)) {
                 // For a data directory, the index and term are those of the last log entry.
                 ConsulState state = ConsulState.open(file);
                 SnapshotMeta meta = state.meta();
                 sizes = state.sizes();
+                meshServices = state.meshServices();
                 long size =
                         Files.isDirectory(file)
                                 ? sizes.stream().mapToLong(StateCodec.Size::bytes).sum()
@@ -255,6 +259,18 @@ public final class SnapshotCommands {
         } catch (IOException e) {
             throw new CommandException("Error reading snapshot: " + DurableFiles.explain(e));
         }
+        printSummary(header, sizes, flags, terminal);
+        if (!meshServices.isEmpty()) {
+            terminal.printError(
+                    "\nWarning: these proxies and gateways will not work, because registry has no service mesh:");
+            meshServices.forEach((kind, names) ->
+                    terminal.printError("  " + kind + ": " + String.join(", ", names)));
+            terminal.printError("Take their services out of the mesh before you migrate.");
+        }
+    }
+
+    private static void printSummary(
+            ObjectNode header, List<StateCodec.Size> sizes, Flags flags, Terminal terminal) {
         List<StateCodec.Size> tables =
                 sizes.stream()
                         .filter(table -> table.rows() > 0)
