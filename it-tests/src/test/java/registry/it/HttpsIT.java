@@ -1,5 +1,6 @@
 package registry.it;
 
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -15,6 +16,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -108,6 +110,43 @@ final class HttpsIT {
                             .text()
                             .contains("after-reload"));
         }
+    }
+
+    @Test
+    void reloadsRenewedCertificateOnceItsKeyHasArrived(@TempDir Path directory) throws Exception {
+        Certificates certificates = Certificates.in(directory);
+        Certificates.create(directory, "cert create -server");
+        Path renewed = directory.resolve("dc1-server-consul-1.pem");
+        Path renewedKey = directory.resolve("dc1-server-consul-1-key.pem");
+        String first = Files.readString(certificates.agent());
+        String firstKey = Files.readString(certificates.agentKey());
+        int port = Ports.free(1)[0];
+        var setup = certificates.addTo(AgentProcess.agent()).with("auto_reload_config", true);
+        try (AgentProcess agent = setup.httpsPort(port).start()) {
+            Callable<Boolean> reportsFailure =
+                    () -> agent.get("/v1/health/summary").text().contains("reload failed");
+
+            Files.copy(renewed, certificates.agent(), REPLACE_EXISTING);
+            await().until(reportsFailure);
+            assertThat(handshake(port)).contains(first);
+            Files.copy(renewedKey, certificates.agentKey(), REPLACE_EXISTING);
+            await().until(() -> !reportsFailure.call());
+            assertThat(handshake(port)).contains(Files.readString(renewed));
+
+            // The configuration can name a new file before that file exists.
+            Path movedKey = directory.resolve("moved-key.pem");
+            Files.writeString(certificates.agent(), first);
+            agent.reconfigure("key_file", movedKey.toString());
+            await().until(() -> agent.log().contains(movedKey.toString()));
+            Files.writeString(movedKey, firstKey);
+            await().until(() -> handshake(port).contains(first));
+        }
+    }
+
+    /** Returns OpenSSL's description of a handshake, which includes the server's certificate. */
+    private static String handshake(int port) {
+        List<String> command = List.of("openssl", "s_client", "-connect", "127.0.0.1:" + port);
+        return Launcher.run(command, Map.of(), "").out();
     }
 
     /** The JDK renews its TLS 1.3 keys after 2^37 bytes. This test lowers that limit to 2^18. */

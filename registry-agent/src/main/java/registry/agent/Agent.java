@@ -156,6 +156,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                 config.process().autoReloadConfig()
                         ? new ConfigWatcher(
                                 sources.paths(),
+                                config.tlsFiles(),
                                 Clock.PLATFORM,
                                 () -> reloadAndLog("configuration files changed, reloading"))
                         : null;
@@ -206,6 +207,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                             dns,
                             tls,
                             watches,
+                            configWatcher,
                             warning("health_watch"));
         } catch (IOException | RuntimeException e) {
             close();

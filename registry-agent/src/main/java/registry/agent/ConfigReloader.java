@@ -11,6 +11,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.config.ConfigWatcher;
 import registry.agent.config.LoadedConfig;
 import registry.agent.config.WatchDefinition;
 import registry.agent.dns.DnsServer;
@@ -29,6 +30,7 @@ import registry.rpc.transport.TransportTls;
  * @param loaded the configuration that the agent started with
  * @param tls the TLS settings of the server RPC port, or null if it does not use TLS
  * @param watches the watch runner, or null if the HTTP API is disabled
+ * @param configWatcher the file watcher, or null if {@code auto_reload_config} is disabled
  * @param watchWarning receives a message if a health watch is not running, and otherwise an empty
  *     string
  */
@@ -41,6 +43,7 @@ record ConfigReloader(
         DnsServer dns,
         @Nullable TransportTls tls,
         @Nullable WatchRunner watches,
+        @Nullable ConfigWatcher configWatcher,
         Consumer<String> watchWarning) {
     private static final Logger log = LoggerFactory.getLogger(ConfigReloader.class);
 
@@ -85,6 +88,10 @@ record ConfigReloader(
     }
 
     private void reloadTls(AgentConfig next) {
+        // Watch the new paths even if loading fails, because a missing file may still arrive.
+        if (configWatcher != null) {
+            configWatcher.watch(next.tlsFiles());
+        }
         var errors = new ArrayList<String>();
         try {
             http.reloadTls(next);

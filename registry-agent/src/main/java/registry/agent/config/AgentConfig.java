@@ -55,6 +55,12 @@ public record AgentConfig(
         TransportTls.Config rpcTls,
         @Nullable SnapshotAgentConfig snapshotAgent,
         Definitions definitions) {
+
+    /** Returns the TLS files of RPC and of HTTPS. */
+    public List<TlsFiles> tlsFiles() {
+        return List.of(rpcTls.files(), https.files());
+    }
+
     /** Returns whether {@code translate_wan_addrs} applies to the addresses of a datacenter. */
     public boolean translatesAddressesOf(String datacenter) {
         return wan.translateAddrs()

@@ -13,12 +13,13 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
+import registry.common.tls.TlsFiles;
 
 /**
- * The file watcher for {@code auto_reload_config}. It polls the configuration files once per
- * second. A change is reported after the files have been stable for one second. The watcher does
- * not use inotify, which misses changes on network file systems and behind symbolic links, such as
- * those of a Kubernetes ConfigMap.
+ * The file watcher for {@code auto_reload_config}. It polls the configuration and TLS files once
+ * per second. A change is reported after the files have been stable for one second. The watcher
+ * does not use inotify, which misses changes on network file systems and behind symbolic links,
+ * such as those of a Kubernetes ConfigMap.
  */
 public final class ConfigWatcher implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
@@ -26,6 +27,7 @@ public final class ConfigWatcher implements AutoCloseable {
     private final List<String> paths;
     private final Runnable onChange;
     private final Loop loop;
+    private volatile List<TlsFiles> tlsFiles;
     private Map<String, String> reported;
     private Map<String, String> previous;
 
@@ -33,8 +35,10 @@ public final class ConfigWatcher implements AutoCloseable {
      * Creates a watcher and records the current state of the files. Changes made between this call
      * and {@link #start} are also reported.
      */
-    public ConfigWatcher(List<String> paths, Clock clock, Runnable onChange) {
+    public ConfigWatcher(
+            List<String> paths, List<TlsFiles> tlsFiles, Clock clock, Runnable onChange) {
         this.paths = List.copyOf(paths);
+        this.tlsFiles = List.copyOf(tlsFiles);
         this.onChange = onChange;
         loop = new Loop("config-watcher", clock, _ -> poll());
         reported = state();
@@ -43,6 +47,11 @@ public final class ConfigWatcher implements AutoCloseable {
 
     public void start() {
         loop.start();
+    }
+
+    /** Replaces the watched TLS files. Different paths count as a change. Thread-safe. */
+    public void watch(List<TlsFiles> next) {
+        tlsFiles = List.copyOf(next);
     }
 
     private Duration poll() {
@@ -69,6 +78,13 @@ public final class ConfigWatcher implements AutoCloseable {
                 }
             } catch (IOException | UncheckedIOException | InvalidPathException e) {
                 state.put(text, e.toString());
+            }
+        }
+        for (TlsFiles files : tlsFiles) {
+            try {
+                files.paths().forEach(path -> add(state, path));
+            } catch (IOException e) {
+                state.put(files.toString(), e.toString());
             }
         }
         return state;

@@ -13,6 +13,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.task.VirtualClock;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 class ConfigWatcherTest {
     @TempDir private Path directory;
@@ -29,7 +31,8 @@ class ConfigWatcherTest {
         }
         Files.createSymbolicLink(directory.resolve("..data"), Path.of("..one"));
         Files.createSymbolicLink(directory.resolve("web.json"), Path.of("..data/web.json"));
-        watcher = new ConfigWatcher(List.of(directory.toString()), clock, () -> changes++);
+        watcher =
+                new ConfigWatcher(List.of(directory.toString()), List.of(), clock, () -> changes++);
     }
 
     @Test
@@ -57,6 +60,31 @@ class ConfigWatcherTest {
         Path link = Files.createSymbolicLink(directory.resolve("..new"), Path.of("..two"));
         Files.move(link, directory.resolve("..data"), StandardCopyOption.ATOMIC_MOVE);
         assertOneChangeReported();
+    }
+
+    @Test
+    void detectsChangesOfCurrentTlsFilesOnly(@TempDir Path tls) throws Exception {
+        Path cas = Files.createDirectory(tls.resolve("cas"));
+        Path certificate = tls.resolve("cert.pem");
+        Path key = tls.resolve("key.pem");
+        watcher.start();
+        watcher.watch(
+                List.of(
+                        new TlsFiles(
+                                new TlsFile("ca_path", cas),
+                                new TlsFile("cert_file", certificate),
+                                new TlsFile("key_file", key))));
+        assertOneChangeReported();
+        for (Path file : List.of(cas.resolve("a.pem"), cas.resolve("b.pem"), certificate, key)) {
+            Files.writeString(file, "new");
+            assertOneChangeReported();
+        }
+
+        watcher.watch(List.of(TlsFiles.NONE));
+        assertOneChangeReported();
+        Files.delete(key);
+        clock.advance(Duration.ofSeconds(10));
+        assertThat(changes).isZero();
     }
 
     private void assertOneChangeReported() {

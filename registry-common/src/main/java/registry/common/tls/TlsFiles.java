@@ -123,13 +123,29 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
+     * Returns the path of every file that {@link #load} reads.
+     *
+     * @throws IOException if {@code ca} is a directory that is empty or cannot be listed
+     */
+    public List<Path> paths() throws IOException {
+        var paths = new ArrayList<Path>();
+        if (ca != null) {
+            paths.addAll(filesOf(ca));
+        }
+        if (certificate != null && key != null) {
+            paths.addAll(List.of(certificate.path(), key.path()));
+        }
+        return paths;
+    }
+
+    /**
      * Returns a copy that trusts the system's CA certificates. As in Go, the environment variables
      * {@code SSL_CERT_FILE} and {@code SSL_CERT_DIR} can specify their location. This method tries
      * those two paths and then the paths in {@code SYSTEM_CA_BUNDLES}, and uses the first one that
      * is readable. Returns this object if a CA is already configured or none of the paths is
      * readable.
      */
-    TlsFiles orSystemCas() {
+    public TlsFiles orSystemCas() {
         return ca != null
                 ? this
                 : Stream.concat(
