@@ -3991,7 +3991,7 @@ components:
       description: The configuration of a JWT auth method. Set exactly one of `JWKSURL` and `JWTValidationPubKeys`.
       properties:
         JWKSURL: {type: string, description: URL from which the leader fetches the signing keys. Redirects are not followed.}
-        JWKSCACert: {type: string, description: PEM-encoded CA certificates for `JWKSURL`. The default is the Java runtime's trust store.}
+        JWKSCACert: {type: string, description: PEM-encoded CA certificates for `JWKSURL`. The default is the CAs that the leader's host trusts.}
         JWTValidationPubKeys:
           type: array
           items: {type: string}

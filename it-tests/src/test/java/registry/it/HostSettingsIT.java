@@ -83,8 +83,15 @@ final class HostSettingsIT {
      * server returns an HTML page, so a successful download ends with a parse error.
      */
     @ParameterizedTest
-    @CsvSource({"tls1, SSLHandshakeException", "tls1_2, ParseException"})
-    void jwksDownloadRequiresTls12(String protocol, String error) throws Exception {
+    @CsvSource({
+        "tls1,   false, true,  SSLHandshakeException",
+        "tls1_2, false, true,  ParseException",
+        "tls1_2, true,  false, ParseException",
+        "tls1_2, false, false, SSLHandshakeException"
+    })
+    void jwksDownloadRequiresTls12AndTrustedCa(
+            String protocol, boolean hostHasCa, boolean methodHasCa, String error)
+            throws Exception {
         Certificates certificates = Certificates.in(directory);
         int port = Ports.free(1)[0];
         String command =
@@ -94,6 +101,7 @@ final class HostSettingsIT {
         try (AgentProcess agent =
                 AgentProcess.agent()
                         .denyByDefault("initial_management", UUID.randomUUID().toString())
+                        .environment("SSL_CERT_FILE", hostHasCa ? certificates.ca().toString() : "")
                         .start()) {
             assertThat(provider.inputReader().lines().anyMatch("ACCEPT"::equals)).isTrue();
             var config =
@@ -101,7 +109,7 @@ final class HostSettingsIT {
                             "JWKSURL",
                             "https://127.0.0.1:" + port + "/",
                             "JWKSCACert",
-                            Files.readString(certificates.ca()));
+                            methodHasCa ? Files.readString(certificates.ca()) : "");
             byte[] method = Json.write(Map.of("Name", "old", "Type", "jwt", "Config", config));
             assertThat(agent.client().put("/v1/acl/auth-method", method, WAIT_TIMEOUT).isOk())
                     .isTrue();

@@ -35,6 +35,7 @@ import registry.api.ApiException;
 import registry.common.net.GoUrl;
 import registry.common.task.Clock;
 import registry.common.tls.CipherSuites;
+import registry.common.tls.TlsFiles;
 
 /**
  * A cache of the keys at an auth method's JWKS URL. Thread-safe.
@@ -212,7 +213,7 @@ final class JwksCache {
     private SSLContext sslContext() throws GeneralSecurityException, IOException {
         String caCert = method.config().jwksCaCert();
         if (caCert.isEmpty()) {
-            return SSLContext.getDefault();
+            return TlsFiles.NONE.orSystemCas().load(TlsFiles.Trust.CA_OR_RUNTIME).context();
         }
         KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
         trusted.load(null, null);
