@@ -6,8 +6,6 @@ import java.util.List;
 public enum TlsError {
     /** The peer has aborted the connection with an alert, which {@link #alertName} returns. */
     ALERT_RECEIVED("Received fatal alert"),
-    /** The peer's certificate is not valid for the expected host name or IP address. */
-    NAME_MISMATCH("No name matching", "No subject alternative"),
     NO_CLIENT_CERTIFICATE("Empty client certificate chain"),
     /** The two sides have no TLS version or no usable cipher suite in common. */
     NO_COMMON_PARAMETERS("handshake_failure", "protocol_version"),

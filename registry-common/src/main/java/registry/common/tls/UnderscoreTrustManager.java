@@ -3,8 +3,6 @@ package registry.common.tls;
 import java.net.Socket;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
-import java.util.Collection;
-import java.util.List;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.X509ExtendedTrustManager;
@@ -12,13 +10,10 @@ import javax.net.ssl.X509ExtendedTrustManager;
 /**
  * A trust manager that can verify servers whose host name contains an underscore. The JDK rejects
  * such names regardless of the certificate, whereas Go accepts them. For {@code SSLSocket}
- * connections, this class does its own matching of such a name against the certificate's DNS names.
- * All other verification, including chain validation, is delegated to the JDK.
+ * connections, this class matches such a name with {@link CertificateNames}. All other
+ * verification, including chain validation, is delegated to the JDK.
  */
 final class UnderscoreTrustManager extends X509ExtendedTrustManager {
-    /** The type of a dNSName among the subject alternative names (RFC 5280, section 4.2.1.6). */
-    private static final Integer DNS_NAME = 2;
-
     private final X509ExtendedTrustManager delegate;
 
     UnderscoreTrustManager(X509ExtendedTrustManager delegate) {
@@ -34,25 +29,10 @@ final class UnderscoreTrustManager extends X509ExtendedTrustManager {
             return;
         }
         delegate.checkServerTrusted(chain, type);
-        String name = host.replaceFirst("\\.$", "");
-        Collection<List<?>> alternativeNames = chain[0].getSubjectAlternativeNames();
-        if (alternativeNames == null
-                || alternativeNames.stream()
-                        .filter(entry -> DNS_NAME.equals(entry.get(0)))
-                        .noneMatch(entry -> matches(String.valueOf(entry.get(1)), name))) {
+        if (!CertificateNames.covers(chain[0], host)) {
             throw new CertificateException(
-                    "No subject alternative DNS name matching " + name + " found.");
+                    "No subject alternative DNS name matching " + host + " found.");
         }
-    }
-
-    /**
-     * Returns whether a certificate name matches the host name. A wildcard matches only the
-     * leftmost label (RFC 6125, section 6.4.3).
-     */
-    private static boolean matches(String pattern, String name) {
-        int firstDot = name.indexOf('.');
-        return pattern.equalsIgnoreCase(name)
-                || (firstDot > 0 && pattern.equalsIgnoreCase("*" + name.substring(firstDot)));
     }
 
     @Override

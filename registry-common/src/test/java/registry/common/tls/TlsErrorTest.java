@@ -14,15 +14,12 @@ import java.security.KeyStore;
 import java.util.concurrent.CompletableFuture;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Causes each error in a real handshake, so that a changed message is noticed. */
 class TlsErrorTest {
@@ -65,8 +62,8 @@ class TlsErrorTest {
 
     // The TLS sockets leave the connection open, so that a TCP reset cannot overtake an alert.
 
-    private SSLSocket client(String host) throws IOException {
-        return (SSLSocket) withoutKey.getSocketFactory().createSocket(clientSocket, host, 1, false);
+    private SSLSocket client() throws IOException {
+        return (SSLSocket) withoutKey.getSocketFactory().createSocket(clientSocket, "x", 1, false);
     }
 
     private SSLSocket server(SSLContext context) throws IOException {
@@ -90,19 +87,19 @@ class TlsErrorTest {
     @Test
     void recognizesPlaintextPeer() throws IOException {
         serverSocket.getOutputStream().write("HTTP/1.1 400 Bad Request\r\n".getBytes(US_ASCII));
-        assertMatches(catchIOException(client("x")::startHandshake), TlsError.PLAINTEXT_PEER);
+        assertMatches(catchIOException(client()::startHandshake), TlsError.PLAINTEXT_PEER);
     }
 
     @Test
     void recognizesServerWithoutCertificate() throws IOException {
-        IOException failure = handshake(client("x"), server(withoutKey)).client();
+        IOException failure = handshake(client(), server(withoutKey)).client();
         assertMatches(failure, TlsError.NO_COMMON_PARAMETERS, TlsError.ALERT_RECEIVED);
         assertThat(TlsError.alertName(failure)).isEqualTo("handshake_failure");
     }
 
     @Test
     void recognizesDifferentVersions() throws IOException {
-        SSLSocket client = client("x");
+        SSLSocket client = client();
         client.setEnabledProtocols(new String[] {"TLSv1.2"});
         SSLSocket server = server(withKey);
         server.setEnabledProtocols(new String[] {"TLSv1.3"});
@@ -115,17 +112,6 @@ class TlsErrorTest {
     void recognizesMissingClientCertificate() throws IOException {
         SSLSocket server = server(withKey);
         server.setNeedClientAuth(true);
-        assertMatches(handshake(client("x"), server).server(), TlsError.NO_CLIENT_CERTIFICATE);
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"other.example", "127.0.0.1"})
-    void recognizesWrongName(String host) throws IOException {
-        SSLSocket client = client(host);
-        SSLParameters parameters = client.getSSLParameters();
-        parameters.setEndpointIdentificationAlgorithm("HTTPS");
-        client.setSSLParameters(parameters);
-        IOException failure = handshake(client, server(withKey)).client();
-        assertMatches(failure.getCause(), TlsError.NAME_MISMATCH);
+        assertMatches(handshake(client(), server).server(), TlsError.NO_CLIENT_CERTIFICATE);
     }
 }

@@ -6,18 +6,14 @@ import java.io.OutputStream;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.cert.CertPathBuilderException;
-import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
 import java.security.cert.CertificateNotYetValidException;
-import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
-import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
-import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +22,7 @@ import org.slf4j.LoggerFactory;
 import registry.common.encryption.Admission;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
+import registry.common.tls.CertificateNames;
 import registry.common.tls.CipherSuites;
 import registry.common.tls.TlsError;
 import registry.common.tls.TlsFile;
@@ -45,7 +42,6 @@ public final class TransportTls {
 
     private static final String[] TLS_13 = {"TLSv1.3"};
     private static final String[] TLS_12_AND_13 = {"TLSv1.3", "TLSv1.2"};
-    private static final int DNS_NAME = 2;
 
     private static final Logger log = LoggerFactory.getLogger(TransportTls.class);
 
@@ -72,7 +68,7 @@ public final class TransportTls {
      * @param allowAgents whether client agents may connect over TLS without a certificate
      * @param verifyOutgoing whether outgoing connections use TLS and verify the server's
      *     certificate
-     * @param serverName the name that server certificates must contain, or an empty string to skip
+     * @param serverName the name that server certificates must cover, or an empty string to skip
      *     hostname verification
      * @param onlyTls13 whether TLS 1.2 is disabled
      * @param cipherSuites the TLS 1.2 cipher suites, or an empty list for the defaults
@@ -255,8 +251,6 @@ public final class TransportTls {
                         case CertificateNotYetValidException e -> "is not valid yet: " + message;
                         case CertPathBuilderException e ->
                                 "is not signed by a CA in " + config().ca;
-                        case CertificateException e when TlsError.NAME_MISMATCH.matches(e) ->
-                                "is not valid for " + serverName();
                         default -> "";
                     };
             reason = problem.isEmpty() ? reason : "the peer's certificate " + problem;
@@ -280,40 +274,35 @@ public final class TransportTls {
                         context()
                                 .getSocketFactory()
                                 .createSocket(plain, name, plain.getPort(), true);
-        SSLParameters parameters = socket.getSSLParameters();
-        parameters.setProtocols(protocols());
-        parameters.setCipherSuites(suites());
-        if (!serverName.isEmpty()) {
-            parameters.setEndpointIdentificationAlgorithm("HTTPS");
-        }
-        socket.setSSLParameters(parameters);
+        socket.setEnabledProtocols(protocols());
+        socket.setEnabledCipherSuites(suites());
         try {
             socket.startHandshake();
         } catch (SSLException e) {
             throw toRejection(e);
         }
+        // The JDK's own name check differs from the one in classify. It rejects underscores, and
+        // accepts common names and partial wildcards.
+        if (!serverName.isEmpty() && !hasName(socket, serverName)) {
+            throw new HandshakeRejectedException(
+                    "TLS handshake failed: the peer's certificate is not valid for " + serverName);
+        }
         return socket;
     }
 
     /** Classifies the certificate that an incoming peer presented, if any. */
-    Admission.Tls classify(SSLSocket peer) throws IOException {
-        X509Certificate presented = certificate(peer);
-        if (presented == null) {
+    Admission.Tls classify(SSLSocket peer) {
+        if (certificate(peer) == null) {
             return Admission.Tls.NO_CERTIFICATE;
         }
-        try {
-            Collection<List<?>> names = presented.getSubjectAlternativeNames();
-            return names != null && names.stream().anyMatch(this::isServerName)
-                    ? Admission.Tls.SERVER_CERTIFICATE
-                    : Admission.Tls.CLIENT_CERTIFICATE;
-        } catch (CertificateParsingException e) {
-            throw new IOException("failed to parse the peer's certificate", e);
-        }
+        return hasName(peer, config().serverName)
+                ? Admission.Tls.SERVER_CERTIFICATE
+                : Admission.Tls.CLIENT_CERTIFICATE;
     }
 
-    private boolean isServerName(List<?> name) {
-        return name.getFirst().equals(DNS_NAME)
-                && config().serverName.equalsIgnoreCase(String.valueOf(name.get(1)));
+    private static boolean hasName(SSLSocket peer, String name) {
+        X509Certificate presented = certificate(peer);
+        return presented != null && CertificateNames.covers(presented, name);
     }
 
     private static @Nullable X509Certificate certificate(SSLSocket peer) {
