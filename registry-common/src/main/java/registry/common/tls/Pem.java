@@ -76,6 +76,10 @@ final class Pem {
         return List.copyOf(found);
     }
 
+    static boolean hasCertificate(String name, Path file) throws IOException {
+        return CERTIFICATE.matcher(text(name, file)).find();
+    }
+
     /**
      * Returns the first private key in a file.
      *

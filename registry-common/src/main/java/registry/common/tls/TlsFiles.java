@@ -2,22 +2,24 @@ package registry.common.tls;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.security.InvalidKeyException;
 import java.security.KeyStore;
-import java.security.KeyStore.PasswordProtection;
 import java.security.KeyStore.PrivateKeyEntry;
 import java.security.PrivateKey;
 import java.security.Signature;
+import java.security.SignatureException;
 import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import javax.crypto.spec.PBEParameterSpec;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -26,6 +28,7 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
+import registry.common.os.DurableFiles;
 
 /**
  * The TLS files of a client or a server.
@@ -49,17 +52,6 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
      * memory.
      */
     private static final char[] NO_PASSWORD = {};
-
-    /**
-     * The cheapest protection that a PKCS #12 store accepts for a key. By default, the store
-     * derives a key from the password with 10,000 iterations, which takes a fifth of an agent's
-     * startup.
-     */
-    private static final PasswordProtection NO_PROTECTION =
-            new PasswordProtection(
-                    NO_PASSWORD,
-                    "PBEWithHmacSHA256AndAES_128",
-                    new PBEParameterSpec(new byte[8], 1));
 
     public enum Trust {
         /** Trusts the CAs in {@code ca}. If no CA file is configured, no peer is trusted. */
@@ -167,8 +159,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     /**
      * Loads the files.
      *
-     * @throws IOException if TLS is not available, or if a file is invalid. For an invalid file,
-     *     the message names the setting and the file.
+     * @throws IOException if a file is invalid. The message names the setting and the file.
      */
     public Loaded load(Trust trust) throws IOException {
         try {
@@ -181,50 +172,74 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             KeyManager[] keys = null;
             if (certificate != null && key != null) {
                 KeyStore store = emptyStore();
-                store.setEntry("own", loadKeyPair(certificate, key), NO_PROTECTION);
-                chain = store.getCertificateChain("own");
+                PrivateKeyEntry pair = loadKeyPair(certificate, key);
+                chain = pair.getCertificateChain();
+                store.setKeyEntry("own", pair.getPrivateKey(), NO_PASSWORD, chain);
                 var managers =
                         KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
                 managers.init(store, NO_PASSWORD);
                 keys = managers.getKeyManagers();
             }
             context.init(keys, trustManagers(trust, authorities), null);
-            X500Principal signer =
-                    chain.length == 0
-                            ? null
-                            : ((X509Certificate) chain[chain.length - 1]).getIssuerX500Principal();
+            List<X500Principal> issuers =
+                    Stream.of(chain)
+                            .map(each -> ((X509Certificate) each).getIssuerX500Principal())
+                            .toList();
             return new Loaded(
                     context,
                     certificate,
                     chain.length == 0 ? null : (X509Certificate) chain[0],
                     authorities.stream()
                             .filter(each ->
-                                    signer == null || each.getSubjectX500Principal().equals(signer))
+                                    issuers.isEmpty()
+                                            || issuers.contains(each.getSubjectX500Principal()))
                             .max(Comparator.comparing(X509Certificate::getNotAfter))
                             .orElse(null));
         } catch (GeneralSecurityException e) {
-            throw new IOException("TLS is not available: " + e.getMessage(), e);
+            List<TlsFile> files = Stream.of(ca, certificate, key).filter(Objects::nonNull).toList();
+            throw new IOException(
+                    "failed to load TLS files %s: %s".formatted(files, e.getMessage()), e);
         }
     }
 
     /**
-     * Loads a certificate chain and its private key.
+     * Loads a certificate chain and its private key. The certificates in the file may be in any
+     * order. The chain starts with the first one that matches the key.
      *
-     * @throws IOException if a file is invalid or the key does not match the certificate
+     * @throws IOException if a file is invalid or the key matches no certificate
      */
     public static PrivateKeyEntry loadKeyPair(TlsFile certificate, TlsFile key)
             throws IOException, GeneralSecurityException {
-        List<X509Certificate> chain = Pem.certificates(certificate.option(), certificate.path());
+        List<X509Certificate> all = Pem.certificates(certificate.option(), certificate.path());
         PrivateKey privateKey = Pem.key(key.option(), key.path());
-        if (!keyMatches(privateKey, chain.getFirst())) {
-            throw new IOException(
-                    key + ": the key does not match the certificate in " + certificate);
+        for (X509Certificate candidate : all) {
+            if (keyMatches(privateKey, candidate)) {
+                return new PrivateKeyEntry(privateKey, chainOf(candidate, all));
+            }
         }
-        return new PrivateKeyEntry(privateKey, chain.toArray(X509Certificate[]::new));
+        throw new IOException(key + ": the key does not match the certificate in " + certificate);
+    }
+
+    /**
+     * Returns the leaf, followed by each of its direct and indirect issuers once. All versions of a
+     * cross-signed issuer are kept, because only the peer knows which one it trusts.
+     */
+    private static X509Certificate[] chainOf(X509Certificate leaf, List<X509Certificate> all) {
+        var chain = new ArrayList<>(List.of(leaf));
+        for (int i = 0; i < chain.size(); i++) {
+            X500Principal issuer = chain.get(i).getIssuerX500Principal();
+            for (X509Certificate each : all) {
+                if (each.getSubjectX500Principal().equals(issuer) && !chain.contains(each)) {
+                    chain.add(each);
+                }
+            }
+        }
+        return chain.toArray(X509Certificate[]::new);
     }
 
     private static KeyStore emptyStore() throws IOException, GeneralSecurityException {
-        KeyStore store = KeyStore.getInstance("PKCS12");
+        // A PKCS #12 store rejects a chain that branches, and its key derivation slows the startup.
+        KeyStore store = KeyStore.getInstance("JKS");
         store.load(null, null);
         return store;
     }
@@ -243,8 +258,12 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
                         });
         signature.initSign(key);
         byte[] signed = signature.sign();
-        signature.initVerify(certificate.getPublicKey());
-        return signature.verify(signed);
+        try {
+            signature.initVerify(certificate.getPublicKey());
+            return signature.verify(signed);
+        } catch (SignatureException | InvalidKeyException e) {
+            return false; // The keys differ in size or curve.
+        }
     }
 
     private TrustManager[] trustManagers(Trust trust, List<X509Certificate> authorities)
@@ -281,13 +300,39 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         if (!Files.isDirectory(ca.path())) {
             return List.of(ca.path());
         }
-        try (Stream<Path> entries = Files.list(ca.path())) {
-            List<Path> files = entries.filter(Files::isRegularFile).sorted().toList();
-            if (files.isEmpty()) {
-                throw new IOException(
-                        ca + ": the directory contains no files; add at least one CA certificate");
-            }
-            return files;
+        List<Path> files = filesUnder(ca, ca.path());
+        if (files.isEmpty()) {
+            throw new IOException(
+                    ca
+                            + ": the directory contains no certificates; add at least one CA certificate");
         }
+        return files;
+    }
+
+    /**
+     * Lists a CA directory recursively. As in Consul, links to directories are not followed. In a
+     * subdirectory, files without a PEM certificate are skipped, because {@code /etc/ssl/certs}
+     * contains {@code java/cacerts}.
+     */
+    private static List<Path> filesUnder(TlsFile ca, Path directory) throws IOException {
+        List<Path> entries;
+        try (Stream<Path> listing = Files.list(directory)) {
+            entries = listing.sorted().toList();
+        } catch (IOException e) {
+            throw new IOException(
+                    "%s: failed to read %s: %s"
+                            .formatted(ca.option(), directory, DurableFiles.reason(e)),
+                    e);
+        }
+        var files = new ArrayList<Path>();
+        for (Path entry : entries) {
+            if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)) {
+                files.addAll(filesUnder(ca, entry));
+            } else if (Files.isRegularFile(entry)
+                    && (directory.equals(ca.path()) || Pem.hasCertificate(ca.option(), entry))) {
+                files.add(entry);
+            }
+        }
+        return files;
     }
 }
