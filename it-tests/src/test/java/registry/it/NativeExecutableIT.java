@@ -1,8 +1,11 @@
 package registry.it;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.Socket;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -37,6 +40,33 @@ final class NativeExecutableIT {
         var command = List.of("sh", "-c", script, directory + "/library.so", EXECUTABLE);
         Launcher.Result result = Launcher.run(command, Map.of(), library);
         assertThat(result.exit()).as(result.err()).isZero();
+    }
+
+    /** The hang that {@code UninterruptibleMonitors} prevents is a race, so the test repeats. */
+    @Test
+    void acceptsWritesAfterManyWatchersDisconnectTogether() throws Exception {
+        byte[] watch = "GET /v1/kv/a?index=999999 HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(UTF_8);
+        try (AgentProcess agent =
+                AgentProcess.agent()
+                        .environment("REGISTRY_JAVA_OPTS", "-Djdk.virtualThreadScheduler.parallelism=2")
+                        .with("limits", Map.of("http_max_conns_per_client", 10_000))
+                        .start()) {
+            for (int round = 0; round < 20; round++) {
+                var watchers = new ArrayList<Socket>();
+                try {
+                    for (int i = 0; i < 1_500; i++) {
+                        watchers.add(new Socket("127.0.0.1", agent.httpPort()));
+                        watchers.getLast().getOutputStream().write(watch);
+                    }
+                    agent.put("/v1/kv/b", "connected");
+                } finally {
+                    for (Socket watcher : watchers) {
+                        watcher.close();
+                    }
+                }
+                assertThat(agent.put("/v1/kv/b", "disconnected")).contains("true");
+            }
+        }
     }
 
     /** Uses an emulated CPU. Westmere and Nehalem are both x86-64-v2, and neither has AVX. */
