@@ -40,13 +40,14 @@ step_build() {
     rm -rf "$work"
     mkdir -p "$work"
     # The executable keeps the builder's character set, security properties and policy for sun.misc.Unsafe.
+    # The jars' manifests add the libraries in the JVM's order, which selects among providers and resources of one name.
     LC_ALL=C.UTF-8 "$graalvm/bin/native-image" --no-fallback -march=x86-64-v2 -H:CPUFeatures=AES,CLMUL \
         --features=registry.nativeimage.ReflectionRules --exact-reachability-metadata \
         --enable-native-access=ALL-UNNAMED --enable-monitoring=threaddump --enable-url-protocols=http,https \
         --add-exports=java.base/sun.security.tools.keytool=ALL-UNNAMED \
         "-J-Djava.security.properties=$PWD/$jvm_home/lib/java.security" -J--sun-misc-unsafe-memory-access=allow \
         -H:+UnlockExperimentalVMOptions -H:-ParseRuntimeOptions -H:-UnlockExperimentalVMOptions \
-        -cp "registry-native/target/registry-native.jar$(printf ':%s' "$jvm_home"/lib/*.jar)" \
+        -cp "registry-native/target/registry-native.jar:$jvm_home/lib/registry-cli.jar:$jvm_home/lib/registry-haproxy.jar" \
         -o "$work/registry" registry.nativeimage.NativeMain
 
     rm -rf "$home"

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.net.httpserver.HttpServer;
+import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -109,6 +110,23 @@ final class RuntimeIT {
                                     .isBetween(mebibytes - 8, mebibytes));
         } finally {
             Files.delete(cgroup);
+        }
+    }
+
+    /** Without {@code SystemResolver}, the lookup of the host's name would outlast the test. */
+    @Test
+    void startsWhileNameServersAreSilent() throws Exception {
+        assumeTrue(isRoot(), "mounts need root");
+        String nameServer = "127.53.0.1";
+        Path config =
+                Files.writeString(
+                        directory.resolve("resolv.conf"),
+                        ("nameserver " + nameServer + "\n").repeat(3) + "options timeout:30 attempts:5\n");
+        String script = "hostname unlisted && mount --bind $0 /etc/resolv.conf && exec \"$@\"";
+        var unshare = List.of("unshare", "--mount", "--uts", "sh", "-c", script, "" + config);
+        try (var _ = new DatagramSocket(new InetSocketAddress(nameServer, 53));
+                AgentProcess agent = AgentProcess.agent().commandPrefix(unshare).start()) {
+            assertThat(agent.put("/v1/kv/key", "value")).contains("true");
         }
     }
 
