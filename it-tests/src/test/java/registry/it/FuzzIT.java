@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -76,7 +77,10 @@ final class FuzzIT {
             send(agent, new FuzzInputs(random, CAPTURES), count / 5, validator);
             assertNoFailures(agent, validator, seed);
             deleteFuzzData(agent);
-            long before = residentAfterCollection(agent);
+            OptionalLong before =
+                    Launcher.isJvm()
+                            ? OptionalLong.of(residentAfterCollection(agent))
+                            : OptionalLong.empty();
 
             send(agent, new FuzzInputs(random, CAPTURES), count - count / 5, validator);
             assertNoFailures(agent, validator, seed);
@@ -87,18 +91,14 @@ final class FuzzIT {
                 socket.close();
             }
             deleteFuzzData(agent);
-            long after = residentAfterCollection(agent);
             System.out.printf(
-                    "fuzz: %d inputs %s, 0 hangs, statuses %s, memory %d -> %d MiB, seed %d%n",
-                    validator.sent.get(),
-                    validator.kinds,
-                    new TreeMap<>(validator.statuses),
-                    before / MIB,
-                    after / MIB,
-                    seed);
-            assertThat(after - before)
-                    .as("memory growth in bytes, seed %d", seed)
-                    .isLessThan(64 * MIB);
+                    "fuzz: %d inputs %s, 0 hangs, statuses %s, seed %d%n",
+                    validator.sent.get(), validator.kinds, new TreeMap<>(validator.statuses), seed);
+            if (before.isPresent()) {
+                long growth = residentAfterCollection(agent) - before.getAsLong();
+                System.out.printf("fuzz: memory grew by %d MiB%n", growth / MIB);
+                assertThat(growth).as("memory growth in bytes, seed %d", seed).isLessThan(64 * MIB);
+            }
             assertBaselineDataIntact(agent);
 
             agent.kill();
@@ -347,12 +347,9 @@ final class FuzzIT {
     /**
      * Forces garbage collection in the agent and returns its resident memory in bytes. G1 and
      * malloc first release their free memory, which would otherwise look like a leak or hide one.
-     * Returns 0 for the native executable, which cannot be told to collect garbage.
+     * The agent must run on a JVM.
      */
     static long residentAfterCollection(AgentProcess agent) {
-        if (!Launcher.isJvm()) {
-            return 0;
-        }
         jcmd(agent, "VM.set_flag MinHeapFreeRatio 0", "VM.set_flag MaxHeapFreeRatio 0");
         for (int i = 0; i < 3; i++) {
             jcmd(agent, "GC.run", "System.trim_native_heap");

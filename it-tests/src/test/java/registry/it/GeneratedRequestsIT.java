@@ -12,6 +12,7 @@ import java.net.StandardSocketOptions;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,6 +30,7 @@ import java.util.stream.Stream;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -62,10 +64,10 @@ final class GeneratedRequestsIT {
     private static final int HEAP_MIB = 128;
 
     /** The budgets for connections, blocking queries and writes are a third of the heap. */
-    private static final JvmFootprint MAX_HELD =
-            new JvmFootprint((HEAP_MIB << 10) / 3, 3 << 10, 2 * SOAK_CONNECTIONS);
+    private static final Usage MAX_HELD =
+            new Usage(new JvmFootprint((HEAP_MIB << 10) / 3, 3 << 10), 2 * SOAK_CONNECTIONS);
 
-    private static final JvmFootprint MAX_LEFT = new JvmFootprint(6 << 10, 3 << 10, 5);
+    private static final Usage MAX_LEFT = new Usage(new JvmFootprint(6 << 10, 3 << 10), 5);
 
     private static final List<Framing> FRAMINGS =
             Stream.<Framing>concat(Stream.of(Http1.values()), Stream.of(Http2.values())).toList();
@@ -228,18 +230,18 @@ final class GeneratedRequestsIT {
     private static void verify(Case tested, int connections) throws Exception {
         Target target = tested.toServer() ? targets.getFirst() : targets.getLast();
         AgentProcess agent = target.agent();
-        JvmFootprint before = JvmFootprint.of(agent);
+        Usage before = Usage.of(agent);
         try (var clients = new Clients(target, tested, connections)) {
             clients.awaitSent();
             assertAlive(agent);
-            JvmFootprint held = JvmFootprint.of(agent);
+            Usage held = Usage.of(agent);
             String description = tested + ": " + before + " -> " + held;
             System.out.println(description);
-            assertThat(isWithin(held, before, MAX_HELD)).as(description).isTrue();
+            assertThat(held.isWithin(before, MAX_HELD)).as(description).isTrue();
         }
         await(tested + " from " + before)
                 .failFast(() -> assertAlive(agent))
-                .until(() -> JvmFootprint.of(agent), now -> isWithin(now, before, MAX_LEFT));
+                .until(() -> Usage.of(agent), now -> now.isWithin(before, MAX_LEFT));
         agent.put("/v1/kv/after", new byte[1]);
         assertThat(agent.log()).doesNotContain("[ERROR]");
     }
@@ -248,10 +250,19 @@ final class GeneratedRequestsIT {
         assertThat(agent.isAlive()).as(agent::logTail).isTrue();
     }
 
-    private static boolean isWithin(JvmFootprint now, JvmFootprint before, JvmFootprint growth) {
-        return now.heapKib() <= before.heapKib() + growth.heapKib()
-                && now.directKib() <= before.directKib() + growth.directKib()
-                && now.descriptors() <= before.descriptors() + growth.descriptors();
+    /** An agent's resources. The native executable has no {@code jcmd}, so its memory is null. */
+    private record Usage(@Nullable JvmFootprint memory, long descriptors) {
+        static Usage of(AgentProcess agent) throws IOException {
+            JvmFootprint memory = Launcher.isJvm() ? JvmFootprint.of(agent) : null;
+            try (Stream<Path> open = Files.list(Path.of("/proc/" + agent.pid() + "/fd"))) {
+                return new Usage(memory, open.count());
+            }
+        }
+
+        boolean isWithin(Usage before, Usage growth) {
+            return descriptors <= before.descriptors + growth.descriptors
+                    && (memory == null || memory.isWithin(before.memory, growth.memory));
+        }
     }
 
     /** Connections that all send the same request and behave in the same way. */

@@ -8,7 +8,6 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -16,13 +15,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
-/**
- * The resources that an agent still uses after a full garbage collection. The native executable has
- * no {@code jcmd}, so only its descriptors are counted.
- */
-public record JvmFootprint(long heapKib, long directKib, long descriptors) {
+/** The memory that an agent on a JVM still uses after a full garbage collection. */
+public record JvmFootprint(long heapKib, long directKib) {
     /** The option that the agent needs in {@code REGISTRY_JAVA_OPTS}. */
     static final String JVM_OPTION = "-XX:NativeMemoryTracking=summary";
 
@@ -34,20 +29,15 @@ public record JvmFootprint(long heapKib, long directKib, long descriptors) {
     private static final Set<Long> ATTACHED = ConcurrentHashMap.newKeySet();
 
     static JvmFootprint of(AgentProcess agent) throws IOException {
-        if (!Launcher.isJvm()) {
-            return new JvmFootprint(0, 0, countDescriptors(agent));
-        }
         jcmd(agent.pid(), "GC.run");
         return new JvmFootprint(
                 find(HEAP, jcmd(agent.pid(), "GC.heap_info")),
-                find(DIRECT, jcmd(agent.pid(), "VM.native_memory summary")),
-                countDescriptors(agent));
+                find(DIRECT, jcmd(agent.pid(), "VM.native_memory summary")));
     }
 
-    private static long countDescriptors(AgentProcess agent) throws IOException {
-        try (Stream<Path> open = Files.list(Path.of("/proc/" + agent.pid() + "/fd"))) {
-            return open.count();
-        }
+    boolean isWithin(JvmFootprint before, JvmFootprint growth) {
+        return heapKib <= before.heapKib + growth.heapKib
+                && directKib <= before.directKib + growth.directKib;
     }
 
     /** Returns the size of the live objects in any JVM. This needs no JVM option. */

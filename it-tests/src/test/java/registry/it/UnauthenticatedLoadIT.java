@@ -182,6 +182,7 @@ final class UnauthenticatedLoadIT {
     }
 
     @Test
+    @Tag("jvm")
     void keepsLatencyAndMemoryBoundedUnderAttack() throws Exception {
         int[] ports = Ports.free(5);
         int[] clientPorts = Ports.free(5);
