@@ -6,7 +6,7 @@
 #   MINUTES=20          run each soak test for this long instead of one minute, and each fuzz target for a quarter of it
 #   SITES=2             start two datacenters (run)
 #   AOT=no              skip the AOT caches, which saves up to a minute (build, it)
-#   GRAALVM_HOME=DIR    GraalVM Community 25 (native, native-test, native-metadata)
+#   GRAALVM_HOME=DIR    Mandrel 25 or GraalVM Community 25 (native, native-test, native-metadata)
 #   DOCKER=podman       the container engine (images, images-test)
 #   TEST_CONTEXT=NAME   the kubectl context of a disposable cluster (kubernetes-test)
 #   TEST_IMAGE=NAME:TAG an agent image that this cluster can run (kubernetes-test)

@@ -28,10 +28,10 @@ add_option() {
 
 step_check() {
     [[ $(uname -m) == x86_64 ]] || fail "The native executable is only for x86_64, and this host is $(uname -m). Use make build."
-    if [[ ! -x $graalvm/bin/native-image ]] || ! grep -q '^GRAALVM_VERSION="25[."]' "$graalvm/release"; then
-        fail "The native executable needs GraalVM Community 25, which is not in $graalvm." \
-            "Download it from https://github.com/graalvm/graalvm-ce-builds/releases/tag/jdk-25.0.2, and set GRAALVM_HOME to its directory." \
-            "GraalVM also needs a C compiler and zlib. On Debian: sudo apt-get install gcc libc6-dev zlib1g-dev"
+    if [[ ! -x $graalvm/bin/native-image ]] || ! grep -q '^JAVA_VERSION="25[."]' "$graalvm/release"; then
+        fail "The native executable needs Mandrel 25 or GraalVM Community 25, and $graalvm is neither." \
+            "Download Mandrel from https://github.com/graalvm/mandrel/releases, and set GRAALVM_HOME to its directory." \
+            "The build also needs a C compiler and zlib. On Debian: sudo apt-get install gcc libc6-dev zlib1g-dev"
     fi
 }
 
@@ -56,7 +56,7 @@ step_build() {
     cat registry-native/src/main/dist/lib/launcher.sh >>"$home/lib/launcher.sh"
     cp -R registry-native/src/main/dist/runtime "$home"
     mv "$work/registry" "$home/runtime/bin"
-    cp -RL "$graalvm"/{legal,release,LICENSE*.txt,THIRD_PARTY_LICENSE*.txt} "$home/runtime"
+    cp -RL "$graalvm"/{legal,*release,LICENSE*,THIRD_PARTY_LICENSE*.txt} "$home/runtime"
     # The JVM build has the libraries' licenses in their jars.
     cp packages/copyright "$home/THIRD-PARTY-LICENSES"
     cp packages/EPL-2.0.md "$home"

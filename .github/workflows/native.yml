@@ -1,4 +1,4 @@
-# Builds the native executable with the official GraalVM, and uploads it only if its tests pass.
+# Builds the native executable with Mandrel, a distribution of GraalVM, and uploads it only if its tests pass.
 name: native
 on:
   workflow_call:
@@ -44,9 +44,10 @@ jobs:
           check-latest: true
       - uses: graalvm/setup-graalvm@0def53c0fd8534bc13416c9469f5be45265824fd # v1.6.3
         with:
-          distribution: graalvm-community
-          # The tested version. Keep it equal to graalvm.version in pom.xml.
-          java-version: 25.0.2
+          distribution: mandrel
+          # A release requires the quarterly Java update of MIN_JAVA_VERSION in dev/release/publish.sh.
+          version: mandrel-25.0.5.0-Final
+          java-version: 25
           set-java-home: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - if: inputs.docs-url != ''

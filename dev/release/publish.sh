@@ -3,7 +3,7 @@
 #
 #   dev/release/publish.sh check          checks the tag, the changelog and the Java version
 #   dev/release/publish.sh build          builds the files for this architecture in target/release
-#   dev/release/publish.sh native         builds the tarball of the native executable in target/dist
+#   dev/release/publish.sh native         builds the tarball of the native executable in target/dist, with GRAALVM_HOME
 #   dev/release/publish.sh site           builds the documentation site in target/docs
 #   dev/release/publish.sh test-kit       builds the test kit in target/test-kit/bundle
 #   dev/release/publish.sh collect        gathers the files of all builds in target/publish/files, and writes the release notes
@@ -46,6 +46,10 @@ at_least() {
     printf '%s\n' "$2" "$1" | sort --version-sort --check=quiet
 }
 
+java_version() {
+    sed -n 's,^JAVA_VERSION="\(.*\)",\1,p' "$1/release"
+}
+
 # Prints the changelog's section for this version. A release candidate uses the section of its final version.
 changes() {
     awk -v version="${version%%-*}" '/^## / { found = $2 == version; next } found' CHANGELOG.md
@@ -69,7 +73,7 @@ step_check() {
     [[ $pom == "$version" ]] || fail "the tag $tag does not match the version $pom in pom.xml"
     [[ -n $(changes) ]] || fail "CHANGELOG.md has no section \"## ${version%%-*}\""
     jdk=$(sh dev/build/find-jdk.sh)
-    java=$(sed -n 's,^JAVA_VERSION="\(.*\)",\1,p' "$jdk/release")
+    java=$(java_version "$jdk")
     at_least "$java" "$MIN_JAVA_VERSION" || fail "$jdk is Java $java, but a release requires $MIN_JAVA_VERSION or later"
 }
 
@@ -86,8 +90,13 @@ step_build() {
     make_for_release release
 }
 
-# MIN_JAVA_VERSION does not apply to GraalVM; see ADR 8.
+# The toolchain needs only the quarterly update, which is the first three numbers of a Java version. See ADR 8.
 step_native() {
+    local java required
+    java=$(java_version "${GRAALVM_HOME:?}")
+    required=$(cut -d . -f 1-3 <<<"$MIN_JAVA_VERSION")
+    at_least "$java" "$required" || fail "$GRAALVM_HOME is Java $java, but the native executable requires $required or later:" \
+        "raise the version of Mandrel in .github/workflows/native.yml"
     make_for_release native
 }
 
@@ -105,7 +114,7 @@ step_test_kit() {
 
 step_collect() {
     local file name native=()
-    # This part is missing if the native executable failed its tests.
+    # This part is missing if the native executable failed its tests, or if its toolchain is too old.
     [[ ! -d $parts/release-native ]] || native=("$parts"/release-native/*)
     rm -rf "$out"
     mkdir -p "$out/files"

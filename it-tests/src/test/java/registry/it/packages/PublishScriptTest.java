@@ -117,6 +117,36 @@ final class PublishScriptTest {
     }
 
     @ParameterizedTest
+    @CsvSource({
+        "25.0.5.1, 25.0.5, true",
+        "25.0.5.1, 25.0.10, true",
+        "25.0.5.1, 25.0.4.1, false",
+        "25.0.5.1, 25, false",
+        "25.0.5.1, '', false",
+        "25.0.6, 25.0.6, true",
+        "25.0.6, 25.0.5.1, false"
+    })
+    void buildsNativeExecutableOnlyWithRequiredQuarterlyUpdate(
+            String minimum, String java, boolean isBuilt) throws IOException {
+        write("release", "JAVA_VERSION=\"99\"\n");
+        write("mandrel/release", "JAVA_VERSION=\"" + java + "\"\n");
+        write("dev/release/fill-placeholders.sh", "");
+        writeStub("git", "");
+        writeStub("make", "echo built $1");
+        String script =
+                """
+                sed -i '/^MIN_JAVA_VERSION=/s/=.*/=%s/' dev/release/publish.sh
+                GRAALVM_HOME=mandrel DOCS_URL=https://docs.example dev/release/publish.sh native
+                """;
+
+        Result result = sh("v1.2.0", script.formatted(minimum));
+
+        assertThat(result.exit()).as(result.all()).isEqualTo(isBuilt ? 0 : 1);
+        assertThat(result.out().contains("built native")).isEqualTo(isBuilt);
+        assertThat(result.err().contains("raise the version of Mandrel")).isEqualTo(!isBuilt);
+    }
+
+    @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void collectsNativeExecutableOnlyIfItsJobUploadedIt(boolean isUploaded) throws IOException {
         String tarball = "registry-native-1.2.0-rc.1-x86_64.tar.gz";
