@@ -57,6 +57,7 @@ step_build() {
     cp -R registry-native/src/main/dist/runtime "$home"
     mv "$work/registry" "$home/runtime/bin"
     cp -RL "$graalvm"/{legal,*release,LICENSE*,THIRD_PARTY_LICENSE*.txt} "$home/runtime"
+    sh dev/build/sbom-add-runtime.sh "$home"
     # The JVM build has the libraries' licenses in their jars.
     cp packages/copyright "$home/THIRD-PARTY-LICENSES"
     cp packages/EPL-2.0.md "$home"

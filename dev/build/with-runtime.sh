@@ -50,10 +50,7 @@ mkdir -p "${home%/*}"
 cp -R "$dist" "$home"
 rm -rf "$home"/lib/*.aot* "$home"/.complete* "$home/lib/native/$foreign"
 cp -R "$runtime" "$home/runtime"
-java=$(sed -n 's,^JAVA_VERSION="\(.*\)",\1,p' "$runtime/release")
-for sbom in "$home"/lib/*.cdx.json; do
-    sh dev/build/sbom-add.sh "$sbom" platform openjdk "$java" "\"cpe\" : \"cpe:2.3:a:oracle:openjdk:$java:*:*:*:*:*:*:*\""
-done
+sh dev/build/sbom-add-runtime.sh "$home"
 chmod -R u=rwX,go=rX "$home"
 # Remove debug symbols.
 if command -v strip >/dev/null; then

@@ -30,6 +30,15 @@ final class NativeExecutableIT {
         assertThat(result.err()).contains("CPU features", "AES", "CLMUL");
     }
 
+    @Test
+    void sbomsNameTheJavaRuntime() {
+        for (String program : List.of("registry-cli", "registry-haproxy")) {
+            assertThat(Launcher.home().resolve("lib/" + program + ".cdx.json"))
+                    .content(UTF_8)
+                    .containsPattern("cpe:2.3:a:oracle:openjdk:[0-9.]+:");
+        }
+    }
+
     /** Java threads would keep serving requests while a destructor runs. */
     @Test
     void exitsWithoutRunningDestructors(@TempDir Path directory) {
@@ -45,10 +54,12 @@ final class NativeExecutableIT {
     /** The hang that {@code UninterruptibleMonitors} prevents is a race, so the test repeats. */
     @Test
     void acceptsWritesAfterManyWatchersDisconnectTogether() throws Exception {
-        byte[] watch = "GET /v1/kv/a?index=999999 HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(UTF_8);
+        byte[] watch =
+                "GET /v1/kv/a?index=999999 HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(UTF_8);
         try (AgentProcess agent =
                 AgentProcess.agent()
-                        .environment("REGISTRY_JAVA_OPTS", "-Djdk.virtualThreadScheduler.parallelism=2")
+                        .environment(
+                                "REGISTRY_JAVA_OPTS", "-Djdk.virtualThreadScheduler.parallelism=2")
                         .with("limits", Map.of("http_max_conns_per_client", 10_000))
                         .start()) {
             for (int round = 0; round < 20; round++) {
