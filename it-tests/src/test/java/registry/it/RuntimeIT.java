@@ -121,7 +121,8 @@ final class RuntimeIT {
         Path config =
                 Files.writeString(
                         directory.resolve("resolv.conf"),
-                        ("nameserver " + nameServer + "\n").repeat(3) + "options timeout:30 attempts:5\n");
+                        ("nameserver " + nameServer + "\n").repeat(3)
+                                + "options timeout:30 attempts:5\n");
         String script = "hostname unlisted && mount --bind $0 /etc/resolv.conf && exec \"$@\"";
         var unshare = List.of("unshare", "--mount", "--uts", "sh", "-c", script, "" + config);
         try (var _ = new DatagramSocket(new InetSocketAddress(nameServer, 53));
@@ -183,6 +184,36 @@ final class RuntimeIT {
                 }
             });
             assertThat(agent.log()).doesNotContain("[ERROR]");
+        }
+    }
+
+    /** The JDK tolerates a noncritical extension that it cannot parse. */
+    @Test
+    void servesAndChecksCertificateWithIrregularExtensions() throws Exception {
+        String script =
+                """
+                cd "$0" && openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem \
+                  -subj /CN=localhost -addext subjectAltName=DNS:localhost \
+                  -addext 'crlDistributionPoints=URI:http://pki.example/Issuing CA.crl' \
+                  -addext 'authorityInfoAccess=caIssuers;URI:file://\\\\pki\\ca.crt' \
+                  -addext 'issuerAltName=otherName:2.5.29.20;UTF8:x' -addext freshestCRL=DER:0101
+                """;
+        Launcher.Result result =
+                Launcher.run(List.of("sh", "-c", script, "" + directory), Map.of(), "");
+        assertThat(result.exit()).as(result.all()).isZero();
+        int port = Ports.free(1)[0];
+        String url = "https://localhost:" + port + "/v1/status/leader";
+        try (AgentProcess agent =
+                AgentProcess.agent()
+                        .environment("SSL_CERT_FILE", directory + "/cert.pem")
+                        .with("cert_file", directory + "/cert.pem")
+                        .with("key_file", directory + "/key.pem")
+                        .with("check", Map.of("name", "c", "interval", "1s", "http", url))
+                        .httpsPort(port)
+                        .start()) {
+            await().until(
+                            () -> check(agent, "c"),
+                            check -> check.path("Status").asText().equals("passing"));
         }
     }
 

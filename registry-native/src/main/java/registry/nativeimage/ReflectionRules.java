@@ -51,6 +51,13 @@ public final class ReflectionRules implements Feature {
                     },
                     container);
         }
+        // If the JDK cannot parse a certificate's extension, it reads the field NAME of its class.
+        access.registerSubtypeReachabilityHandler(
+                (_, type) -> {
+                    allowInspection(type);
+                    RuntimeReflection.register(type.getDeclaredFields());
+                },
+                access.findClassByName("sun.security.x509.Extension"));
     }
 
     private static List<String> classNames(Path jar) {
