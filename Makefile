@@ -224,7 +224,7 @@ native-test: native test-programs ## run the integration and conformance tests a
 	@registry-native/native.sh test $(STEP) native $(INTEGRATION) $(IT) -Dmaven.test.failure.ignore \
 		-Dregistry.excludedGroups=jvm '-Dgroups=native | !(soak | bench)'
 
-native-metadata: graalvm test-programs $(STAMP) ## regenerate the libraries' metadata for the native executable
+native-metadata: graalvm test-programs $(STAMP) ## update the libraries' metadata for the native executable
 	@registry-native/native.sh trace $(STEP) trace $(INTEGRATION) -Dit.test=$(TRACED) -Dregistry.excludedGroups=soak
 
 install-test-kit: dist ## install the test cluster library for Java applications in the local Maven repository

@@ -5,7 +5,7 @@
 #   registry-native/native.sh build               builds target/registry-native from target/registry
 #   registry-native/native.sh glibc               fails if that build needs a newer glibc than a release may
 #   registry-native/native.sh test COMMAND...     runs a Maven command against the tarball, and fails on missing metadata
-#   registry-native/native.sh trace COMMAND...    runs a Maven command against the JVM build, and rewrites the traced metadata
+#   registry-native/native.sh trace COMMAND...    runs a Maven command against the JVM build, and extends the traced metadata
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -97,8 +97,7 @@ step_trace() {
     # The tests kill most agents, so the tracing agent cannot wait for their exit.
     add_option "$home" "-agentpath:$graalvm/lib/libnative-image-agent.so=config-output-dir=$home/traces/{pid}-{datetime},config-write-period-secs=2"
     "$@" "-Dregistry.home=$home"
-    registry-native/metadata.py "$home/traces" >"$home/merged.json"
-    mv "$home/merged.json" registry-native/src/main/resources/META-INF/native-image/registry/traced/reachability-metadata.json
+    registry-native/metadata.py "$home/traces" registry-native/src/main/resources/META-INF/native-image/registry/traced/reachability-metadata.json
 }
 
 step=${1-}
