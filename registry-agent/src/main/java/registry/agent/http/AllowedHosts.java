@@ -67,7 +67,7 @@ final class AllowedHosts {
     /**
      * Returns the host in lowercase, without the port and the trailing dot. IPv6 brackets are kept.
      */
-    private static String normalize(String host) {
+    static String normalize(String host) {
         int port = host.indexOf(':', host.indexOf(']') + 1);
         String name = port < 0 || IpAddresses.isV6(host) ? host : host.substring(0, port);
         return (name.endsWith(".") ? name.substring(0, name.length() - 1) : name)

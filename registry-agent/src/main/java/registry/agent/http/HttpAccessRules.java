@@ -76,7 +76,7 @@ final class HttpAccessRules {
                         + "\" is not allowed; to allow it, add it to http_config.allowed_hosts";
     }
 
-    private static String hostOf(UnaryOperator<@Nullable String> headers) {
+    static String hostOf(UnaryOperator<@Nullable String> headers) {
         return Objects.requireNonNullElse(headers.apply("Host"), "localhost");
     }
 

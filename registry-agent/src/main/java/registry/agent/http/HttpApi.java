@@ -93,7 +93,7 @@ public final class HttpApi implements AutoCloseable {
         ClusterRoutes.addTo(table, serverClient, config, membership);
         LocalRoutes.addTo(table, current::get, serverClient, local, membership, control, metrics);
         routes = table.build();
-        var router = new RequestRouter(routes, config, tokens);
+        var router = new RequestRouter(routes, config, tokens, this::certificates);
         var dispatcher = new Dispatcher(routes, config, metrics, tokens);
         connections =
                 new PerClientConnectionLimiter(

@@ -3,6 +3,7 @@ package registry.agent.http;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.eclipse.jetty.http.HttpFields;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,8 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.http.route.UrlCodec;
 import registry.api.ApiException;
 import registry.common.net.PercentEncoding;
+import registry.common.tls.CertificateNames;
+import registry.common.tls.TlsFiles;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
@@ -51,12 +54,18 @@ final class RequestRouter {
     private final AgentConfig config;
     private final HttpAccessRules accessRules;
     private final AclCache tokens;
+    private final Supplier<TlsFiles.@Nullable Loaded> httpsFiles;
 
-    RequestRouter(RouteTable routes, AgentConfig config, AclCache tokens) {
+    RequestRouter(
+            RouteTable routes,
+            AgentConfig config,
+            AclCache tokens,
+            Supplier<TlsFiles.@Nullable Loaded> httpsFiles) {
         this.routes = routes;
         this.config = config;
         this.accessRules = new HttpAccessRules(config);
         this.tokens = tokens;
+        this.httpsFiles = httpsFiles;
     }
 
     /**
@@ -104,7 +113,7 @@ final class RequestRouter {
             return isPrintable ? redirect(info, UrlCodec.clean(path)) : new Immediate(UNPRINTABLE);
         }
         String hostError = accessRules.hostError(info.client, info.headers);
-        if (hostError == null) {
+        if (hostError == null || isHostCertified(request, info)) {
             return route(info, path);
         }
         // The Host header is not allowed. Accept the request anyway if it has a valid ACL token,
@@ -120,6 +129,20 @@ final class RequestRouter {
                         return new Immediate(ApiResponse.of(e));
                     }
                 });
+    }
+
+    /**
+     * Returns whether the request arrived over TLS, for a host that the agent's certificate covers.
+     * {@code Request.isSecure} would not do, because it reflects the scheme that the client claims.
+     */
+    private boolean isHostCertified(org.eclipse.jetty.server.Request request, RequestInfo info) {
+        TlsFiles.Loaded files = httpsFiles.get();
+        return request.getConnectionMetaData().getConnection().getEndPoint().isSecure()
+                && files != null
+                && files.certificate() != null
+                && CertificateNames.covers(
+                        files.certificate(),
+                        AllowedHosts.normalize(HttpAccessRules.hostOf(info.headers)));
     }
 
     /** Returns the ACL token of a request, or empty if it has none or its query is malformed. */

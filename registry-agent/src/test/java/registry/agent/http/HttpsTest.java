@@ -128,6 +128,28 @@ class HttpsTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "https, --http1.1, elsewhere.example,       200",
+        "https, --http1.1, Elsewhere.Example.:8501, 200",
+        "https, --http2,   elsewhere.example:8501,  200",
+        "https, --http1.1, a.elsewhere.example,     403",
+        "https, --http2,   attacker.example,        403",
+        "http,  --http1.1, elsewhere.example,       403"
+    })
+    void allowsHostThatCertificateCoversOnlyOverHttps(
+            String scheme, String version, String host, String status) throws Exception {
+        start("elsewhere", "");
+        int port = scheme.equals("https") ? api.http.securePort() : api.http.port();
+        String command =
+                "curl -sk --noproxy * -o /dev/null -w %%{http_code} %s -H Host:%s %s://127.0.0.1:%d/v1/status/leader"
+                        .formatted(version, host, scheme, port);
+
+        Process curl = new ProcessBuilder(command.split(" ")).start();
+
+        assertThat(curl.getInputStream()).hasContent(status);
+    }
+
     private URI agent() {
         return URI.create("https://localhost:" + api.http.securePort());
     }
