@@ -103,8 +103,8 @@ public final class MigrationCheck {
         if (config.node().server() && expectedServers == 0) {
             warnings.add(
                     "bootstrap_expect is not set on this server. The servers form a new cluster, "
-                            + "which cannot elect a leader unless bootstrap_expect is set "
-                            + "somewhere. Set it to the number of servers, on every server");
+                            + "which cannot elect a leader unless enough servers have this "
+                            + "setting. Set it to the number of servers, on every server");
         }
         if (expectedServers != 1
                 && settings.path("retry_join").isEmpty()

@@ -165,18 +165,26 @@ final class Bootstrap {
             }
         }
         if (eligible.size() < self.expect()) {
-            return waitFor(
-                    "found %d of %d expected servers. %s"
-                            .formatted(
-                                    eligible.size(),
-                                    self.expect(),
-                                    ServerStatus.CONNECTION_ADVICE));
+            return waitFor(describeMissingServers(eligible.size(), self.expect(), others));
         }
         eligible.sort(Comparator.naturalOrder());
         List<String> initialVoters = List.copyOf(eligible.subList(0, self.expect()));
         return initialVoters.getFirst().equals(self.raftId())
                 ? new Action.Vote(new BootstrapVote(newId.get(), initialVoters))
                 : waitFor("waiting for another server to propose the initial voters");
+    }
+
+    private static String describeMissingServers(
+            int found, int expect, Collection<Participant> others) {
+        String summary = "found %d of %d expected servers".formatted(found, expect);
+        long withoutSetting = others.stream().filter(other -> other.expect() == 0).count();
+        if (withoutSetting > 0) {
+            summary +=
+                    (", not counting %d without bootstrap_expect. If this is a new cluster, "
+                                    + "restart each such server with bootstrap_expect = %d")
+                            .formatted(withoutSetting, expect);
+        }
+        return summary + ". " + ServerStatus.CONNECTION_ADVICE;
     }
 
     private static Action waitFor(String reason) {

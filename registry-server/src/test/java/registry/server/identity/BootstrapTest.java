@@ -10,6 +10,7 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import registry.common.identity.BootstrapVote;
+import registry.common.identity.ServerStatus;
 import registry.server.identity.Bootstrap.Participant;
 
 class BootstrapTest {
@@ -39,6 +40,27 @@ class BootstrapTest {
                 .isEqualTo(new Action.Vote(new BootstrapVote("new", List.of("a", "b", "c"))));
         assertThat(next(fresh("b", 3), fresh("c", 3), fresh("a", 3)))
                 .matches(action -> waits(action, false));
+    }
+
+    @Test
+    void namesMissingSettingOnlyIfAnotherServerLacksIt() {
+        String advice = ServerStatus.CONNECTION_ADVICE;
+        assertThat(next(fresh("a", 3), fresh("b", 0), fresh("c", 0)))
+                .isEqualTo(
+                        new Action.Wait(
+                                "found 1 of 3 expected servers, not counting 2 without "
+                                        + "bootstrap_expect. If this is a new cluster, restart "
+                                        + "each such server with bootstrap_expect = 3. "
+                                        + advice,
+                                false));
+        assertThat(next(fresh("a", 3), fresh("b", 3)))
+                .isEqualTo(new Action.Wait("found 2 of 3 expected servers. " + advice, false));
+    }
+
+    @Test
+    void bootstrapsWithoutServerThatLacksSetting() {
+        assertThat(next(fresh("b", 3), fresh("a", 0), fresh("c", 3), fresh("d", 3)))
+                .isEqualTo(new Action.Vote(new BootstrapVote("new", List.of("b", "c", "d"))));
     }
 
     @Test
