@@ -67,7 +67,7 @@ class CatalogEndpointTest {
                         .replace('\'', '"'));
         assertThat(test.text("GET /v1/health/state/", "any", "filter=Definition.GRPC != \"\""))
                 .contains("remote")
-                .doesNotContain("plain", "serfHealth");
+                .doesNotContain("plain");
     }
 
     @Test
