@@ -133,7 +133,7 @@ unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/install/earlier.sh target/earlier
 	@$(if $(T),:,echo "running the integration tests: about 15 minutes on two cores")
-	@$(INTEGRATION) $(NO_UNIT_TESTS) $(IT)
+	@$(STEP) it $(INTEGRATION) $(IT)
 
 # The scheduled workflow runs `soak-unit`, `soak-integration` and `fuzz` as separate jobs.
 soak: ## run the long randomized tests, the slowest scenarios and the busy site

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Runs one step of `make test` or `make verify`, and prints a summary instead of the step's output.
+"""Runs one step of `make test`, `make verify` or `make it`, and prints a summary instead of the step's output.
 
     dev/test/test-step.py NAME COMMAND...    runs a step and prints a line for each module
     dev/test/test-step.py --total            prints the total of all steps that have run
 
 The command is `mvn`, or a script that takes the directory for its JUnit reports as its last argument.
 The output and the reports of a step are kept in target/test-reports/NAME. With CI=true, a skipped test is a failure.
+A step that finds no test fails. Maven cannot check this, because a selection leaves most modules without tests.
 """
 import os
 import re
@@ -110,7 +111,11 @@ def run_step(name, command):
         lines = step_log.read_text().splitlines()
         errors = [line for line in lines if not is_maven or re.search(r"\[(ERROR|WARNING)]", line)]
         print("", *errors[:40], f"\nThe step failed. Its complete output is in {step_log}", sep="\n")
-    return 1 if failures or process.returncode else 0
+    elif not any(results.values()):
+        print(f"The step ran no test. Check the selected names and tags. Its complete output is in {step_log}")
+    else:
+        return 0
+    return 1
 
 
 def print_total():
