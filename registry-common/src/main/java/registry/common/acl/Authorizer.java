@@ -7,8 +7,10 @@ import registry.api.ApiException;
  *
  * @param accessor the token's accessor ID, used in errors and logs
  * @param rules the token's effective policy. Tokens with equal policies can share cached responses.
+ * @param isUnrestricted whether ACLs do not apply to the caller, as for {@link #ALLOW_ALL}. This is
+ *     false for a token, even if its rules allow everything.
  */
-public record Authorizer(String accessor, CompiledPolicy rules) {
+public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrestricted) {
     /** The accessor ID of the anonymous token, which is used for requests without a token. */
     public static final String ANONYMOUS = "00000000-0000-0000-0000-000000000002";
 
@@ -19,7 +21,12 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     public static final String UNKNOWN_ACCESSOR = "unknown token";
 
     /** An authorizer that allows everything. It is used, for example, when ACLs are disabled. */
-    public static final Authorizer ALLOW_ALL = new Authorizer(ANONYMOUS, CompiledPolicy.ALL);
+    public static final Authorizer ALLOW_ALL = new Authorizer(ANONYMOUS, CompiledPolicy.ALL, true);
+
+    /** Creates the authorizer of a token. */
+    public Authorizer(String accessor, CompiledPolicy rules) {
+        this(accessor, rules, false);
+    }
 
     public boolean allows(Permission permission) {
         return rules.allows(permission);

@@ -28,6 +28,11 @@ public sealed interface CatalogOp extends Op<Boolean> {
             this(registration, false);
         }
 
+        /** Returns a registration by the node's own agent, or by the leader on its behalf. */
+        public static Register fromAgent(CatalogRegistration registration) {
+            return new Register(registration, true);
+        }
+
         /**
          * Returns whether this registration creates an agent's node, or takes over an external node
          * for an agent. Both require {@code node:write}. The node then gets a serfHealth check,

@@ -1,6 +1,7 @@
 package registry.server.members;
 
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
@@ -112,38 +113,47 @@ public record AgentNodeEndpoint(ServerContext server) {
                 || CatalogFeature.canRead(caller, node, service);
     }
 
-    @SuppressWarnings("ReferenceEquality")
     private ApiResponse register(State state, Authorizer caller, ServerRequest request) {
         var registration =
                 RequestBodyDecoder.readInternal(request.body(), CatalogRegistration.class);
-        Node node = protectedNode(state, registration.node());
-        Node predecessor =
-                node != null
-                                && CatalogMembers.isNewInstallation(
-                                        state, node, registration.id(), request.name())
-                        ? node
-                        : null;
-        if (predecessor != null
-                && (registration.skipNodeUpdate()
-                        || !caller.allows(Permission.write(Resource.NODE, predecessor.node()))
-                        || !CatalogTable.hasFailed(state, predecessor.node()))) {
-            throw new ApiException(
-                    ApiException.Kind.NAME_RESERVED, readmissionAdvice(registration.node()));
-        }
-        if (caller != Authorizer.ALLOW_ALL) {
+        Optional<Node> predecessor = protectedPredecessor(state, registration, request.name());
+        predecessor.ifPresent(node -> requireMayReplace(state, caller, registration, node));
+        if (!caller.isUnrestricted()) {
             CatalogPermissions.register(state, caller, registration);
         }
         var command =
-                new CatalogOp.Register(
-                        CatalogFeature.validator(server).complete(registration), true);
+                CatalogOp.Register.fromAgent(
+                        CatalogFeature.validator(server).complete(registration));
         if (command.createsAgentNode(state)) {
             CatalogPermissions.putNode(state, caller, registration.id(), registration.node());
         }
-        if (predecessor != null && !CatalogMembers.hasOtherId(predecessor, registration.id())) {
-            // The command recognizes a predecessor only by its node ID.
-            server.internalProposer().propose(removal(predecessor));
-        }
+        // The command itself removes a predecessor only if that has another node ID.
+        predecessor
+                .filter(node -> !CatalogMembers.hasOtherId(node, registration.id()))
+                .ifPresent(node -> server.internalProposer().propose(removal(node)));
         return ApiResponse.json(request, server.requestProposer().propose(command));
+    }
+
+    /** Returns the protected node of the same name, if it belongs to another installation. */
+    private Optional<Node> protectedPredecessor(
+            State state, CatalogRegistration registration, String tokenDigest) {
+        return Optional.ofNullable(protectedNode(state, registration.node()))
+                .filter(node ->
+                        CatalogMembers.isNewInstallation(
+                                state, node, registration.id(), tokenDigest));
+    }
+
+    private static void requireMayReplace(
+            State state, Authorizer caller, CatalogRegistration registration, Node predecessor) {
+        boolean updatesNode = !registration.skipNodeUpdate();
+        boolean mayReplace =
+                updatesNode
+                        && caller.allows(Permission.write(Resource.NODE, predecessor.node()))
+                        && CatalogTable.hasFailed(state, predecessor.node());
+        if (!mayReplace) {
+            throw new ApiException(
+                    ApiException.Kind.NAME_RESERVED, readmissionAdvice(registration.node()));
+        }
     }
 
     static String readmissionAdvice(String node) {

@@ -146,9 +146,8 @@ public record ApiRequest(
     }
 
     /** Returns false if every request is allowed, because the cluster has no ACLs. */
-    @SuppressWarnings("ReferenceEquality")
     public boolean isAclEnabled() {
-        return authorizer() != Authorizer.ALLOW_ALL;
+        return !authorizer().isUnrestricted();
     }
 
     /**
