@@ -28,7 +28,7 @@ import registry.rpc.transport.PeerDialer;
 public final class RemoteServer implements RpcTarget, AutoCloseable {
     /**
      * The margin that is added to the server's maximum processing time to compute a request's
-     * timeout. Cancellations and chunk fetches use this value as their entire timeout.
+     * timeout. Cancellations, and chunk fetches on a LAN, use this value as their entire timeout.
      */
     private static final long TIMEOUT_MARGIN_MILLIS = 10_000;
 
@@ -40,6 +40,13 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private static final long ENQUEUE_TIMEOUT_MILLIS = 1_000;
 
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
+
+    /**
+     * The timeout of status requests and chunk fetches between datacenters. Their replies can be
+     * queued behind a large response, so it exceeds the timeout of a non-blocking read. The
+     * connection's read timeout detects a silent server much earlier.
+     */
+    private static final long WAN_TIMEOUT_MILLIS = 45_000;
 
     private static final AtomicLong IDS = new AtomicLong();
 
@@ -103,10 +110,12 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     /**
      * Returns the retriable error for an unresponsive server. If this client forwards requests from
      * one server to another, the error message includes the receiver's address. The receiver is
-     * usually the leader, but it can be a follower for a stale read.
+     * usually the leader, but it can be a follower for a stale read. A failed connection to another
+     * datacenter must not look like a lost quorum there, because registry-haproxy treats the two
+     * differently.
      */
     private ApiException unresponsiveError() {
-        return forwards
+        return forwards || dialer.isWan()
                 ? new ApiException(
                         ApiException.Kind.NO_LEADER,
                         "the server at " + address + " is not responding")
@@ -230,8 +239,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * Fetches a streaming response, requesting each chunk after the previous one has been written
      * to {@code out}.
      */
-    private static void fetch(PeerConnection connection, long id, OutputStream out)
-            throws IOException {
+    private void fetch(PeerConnection connection, long id, OutputStream out) throws IOException {
+        long timeoutMillis = dialer.isWan() ? WAN_TIMEOUT_MILLIS : TIMEOUT_MARGIN_MILLIS;
         boolean complete = false;
         try {
             while (!complete) {
@@ -241,7 +250,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                                         .call(
                                                 RpcCodec.FETCH_CHUNK,
                                                 ByteArrays.of(id),
-                                                TIMEOUT_MARGIN_MILLIS,
+                                                timeoutMillis,
                                                 ENQUEUE_TIMEOUT_MILLIS)
                                         .get());
                 out.write(chunk.bytes());
@@ -264,23 +273,24 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * Requests the server's status without blocking. Does nothing if there is no connection.
      *
      * @param onStatus receives the status and the round-trip time in nanoseconds
-     * @param onTimeout called if the server does not respond within one second, plus a millisecond
-     *     for each pending request. The caller then moves these requests to another server. With a
-     *     fixed timeout, moving thousands would delay that server's status too, and they would
-     *     never come to rest.
+     * @param onTimeout called if the server does not respond within one second (45 seconds in
+     *     another datacenter), plus a millisecond for each pending request. The caller then moves
+     *     these requests to another server. With a fixed timeout, moving thousands would delay that
+     *     server's status too, and they would never come to rest.
      */
     public void requestStatus(BiConsumer<Status, Long> onStatus, Runnable onTimeout) {
         PeerConnection connection = dialer.connection();
         if (connection == null) {
             return;
         }
+        long timeoutMillis = dialer.isWan() ? WAN_TIMEOUT_MILLIS : STATUS_TIMEOUT_MILLIS;
         long startNanos = System.nanoTime();
         var _ =
                 connection
                         .call(
                                 RpcCodec.STATUS,
                                 ByteArrays.NONE,
-                                (long) STATUS_TIMEOUT_MILLIS + retriableRequests.size(),
+                                timeoutMillis + retriableRequests.size(),
                                 0)
                         .whenComplete((bytes, error) -> {
                             if (error instanceof TimeoutException) {

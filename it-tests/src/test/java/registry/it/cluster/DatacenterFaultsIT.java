@@ -176,7 +176,7 @@ final class DatacenterFaultsIT {
 
                 Node frozen = awaitLeader(remoteServers);
                 frozen.pause();
-                assertAllSucceeded("remote leader frozen", remoteLoad.drain(), 7_000);
+                assertAllSucceeded("remote leader frozen", remoteLoad.drain(), 10_000);
                 frozen.resume();
                 remoteLoad.drain();
 
@@ -253,7 +253,7 @@ final class DatacenterFaultsIT {
         cluster.isolate(remoteServers);
         assertWithin(
                 "first request after the partition fails",
-                12_000,
+                16_000,
                 () -> send(client, "GET", REMOTE_KEY_PATH).status() == 500);
         assertWithin(
                 "next request fails fast",

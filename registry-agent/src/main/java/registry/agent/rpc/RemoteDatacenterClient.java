@@ -141,8 +141,9 @@ final class RemoteDatacenterClient extends RpcClient {
 
     @Override
     boolean probesAll(boolean idle) {
-        // Probing one server per idle interval could miss the replacement of the voters.
-        return (idle && pendingCalls() == 0) || super.probesAll(idle);
+        // A probe starts the read timeout, so a dead link closes all connections together. Probing
+        // one server per idle interval could also miss the replacement of the voters.
+        return true;
     }
 
     private boolean updateResponsiveness() {
@@ -154,10 +155,7 @@ final class RemoteDatacenterClient extends RpcClient {
         return anyResponsive;
     }
 
-    /**
-     * Selects a server, or returns null if no server is responsive. An open connection is not
-     * enough, because the WAN link may be down.
-     */
+    /** Selects a server, or returns null if no server is responsive. */
     @Override
     protected @Nullable RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
         return updateResponsiveness() ? super.selectServer(stale, failed) : null;

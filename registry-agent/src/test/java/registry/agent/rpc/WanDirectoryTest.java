@@ -91,6 +91,7 @@ class WanDirectoryTest {
         final List<RequestId> writes = new CopyOnWriteArrayList<>();
         final HeldReads held = new HeldReads();
         volatile List<String> otherVoters = List.of();
+        volatile boolean hasQuorum = true;
         private final Transport transport = new Transport(() -> datacenter(), null, keys);
         private final LeaderForwarder rpc;
         private final InetSocketAddress at;
@@ -127,6 +128,9 @@ class WanDirectoryTest {
 
         @Override
         public ApiResponse call(ServerRequest request) throws InterruptedException {
+            if (!hasQuorum) {
+                throw ApiException.noLeader();
+            }
             if (request.isWrite()) {
                 writes.add(WriteContext.id());
                 return ApiResponse.json("true".getBytes(UTF_8));
@@ -325,6 +329,27 @@ class WanDirectoryTest {
         await().until(() -> remote.held.size() == 1);
         pending.cancel(true);
         awaitWakeUp().until(() -> remote.held.interruptedCount() == 1);
+    }
+
+    /** registry-haproxy keeps a backup only for the first of these errors. */
+    @Test
+    void reportsNoLeaderOnlyIfRemoteDatacenterSaysSo() throws Exception {
+        var remote = new Site("dc2", reservePort(), Datacenters.NONE);
+        WanDirectory datacenters = directoryOf(remote);
+        await().until(() -> aliveCount(datacenters) == 1);
+        ServerClient withoutRetries = request -> datacenters.in("dc2").call(request, 0);
+        Future<ApiResponse> pending =
+                HeldReads.startRead(withoutRetries, READ.waiting(5, Duration.ofMinutes(5)));
+        await().until(() -> remote.held.size() == 1);
+
+        remote.hasQuorum = false;
+        assertThatThrownBy(() -> read(withoutRetries)).hasMessage("No cluster leader");
+
+        remote.close();
+        assertThatThrownBy(pending::get)
+                .hasRootCauseMessage("the server at %s is not responding", remote.address());
+        assertThatThrownBy(() -> read(withoutRetries))
+                .hasMessageStartingWith("Remote DC has no server");
     }
 
     @Test

@@ -3,6 +3,7 @@ package registry.rpc.transport;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ProtocolException;
@@ -178,6 +179,33 @@ public final class PeerConnection {
         }
     }
 
+    /**
+     * The input of a WAN connection, on which any bytes restart the read timeout while a call is
+     * pending. They need not belong to that call, whose reply may be queued behind them. The
+     * accepting side makes no calls, so a slow sender of requests gains no time.
+     */
+    private final class WanInput extends InputStream {
+        private final InputStream source;
+
+        WanInput(InputStream source) {
+            this.source = source;
+        }
+
+        @Override
+        public int read() throws IOException {
+            return source.read();
+        }
+
+        @Override
+        public int read(byte[] buffer, int offset, int length) throws IOException {
+            int count = source.read(buffer, offset, length);
+            if (!pending.isEmpty()) {
+                lastRead = System.nanoTime();
+            }
+            return count;
+        }
+    }
+
     private record Pending(long deadline, CompletableFuture<byte[]> reply) {}
 
     private static final byte PING = 0;
@@ -239,7 +267,7 @@ public final class PeerConnection {
 
     /**
      * The {@link System#nanoTime} at which the last complete frame arrived or the read timeout was
-     * restarted. A partial frame does not count as activity.
+     * restarted. A partial frame counts as activity only in {@link WanInput}.
      */
     private volatile long lastRead = System.nanoTime();
 
@@ -272,7 +300,7 @@ public final class PeerConnection {
         this.fromServer = fromServer;
         this.protocol = protocol;
         this.socket = stream.socket();
-        this.in = new DataInputStream(stream.in());
+        this.in = new DataInputStream(protocol.isWan() ? new WanInput(stream.in()) : stream.in());
         this.out = stream.out();
         this.key = stream.key();
         this.onClose = onClose;
@@ -500,9 +528,9 @@ public final class PeerConnection {
      * Fails calls that have timed out, and sends a ping if one is due. Called by the timer thread
      * of {@link Connections}.
      *
-     * <p>Also closes the connection if no frame has arrived for {@code readTimeoutNanos}. For a
-     * server-only protocol, this timeout always applies. For other protocols, it applies only while
-     * a response is expected.
+     * <p>Also closes the connection if {@link #lastRead} is older than {@code readTimeoutNanos}.
+     * For a server-only protocol, this timeout always applies. For other protocols, it applies only
+     * while a response is expected.
      */
     void tick(long now, long readTimeoutNanos) {
         pending.forEach((id, call) -> {

@@ -27,12 +27,13 @@ import registry.common.harness.DropList;
 public final class PeerDialer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(PeerDialer.class);
     private static final int CONNECT_TIMEOUT_MILLIS = 1000;
+    private static final int WAN_CONNECT_TIMEOUT_MILLIS = 3000;
     private static final long MIN_RECONNECT_DELAY_MILLIS = 20;
 
     /**
-     * The handshake timeout of the first connection attempt. The timeout doubles after each failed
-     * attempt, up to {@code MAX_HANDSHAKE_TIMEOUT_NANOS}. With a short fixed timeout, an overloaded
-     * peer would keep starting handshakes and never complete one.
+     * The handshake timeout of the first connection attempt on a LAN. The timeout doubles after
+     * each failed attempt, up to {@code MAX_HANDSHAKE_TIMEOUT_NANOS}. With a short fixed timeout,
+     * an overloaded peer would keep starting handshakes and never complete one.
      */
     private static final long INITIAL_HANDSHAKE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -78,6 +79,11 @@ public final class PeerDialer implements AutoCloseable {
                 : null;
     }
 
+    /** Returns whether the peer is a server of another datacenter. */
+    public boolean isWan() {
+        return protocol.isWan();
+    }
+
     /**
      * Skips the current backoff delay, for example because the peer is known to be available again.
      * Does not block.
@@ -102,14 +108,16 @@ public final class PeerDialer implements AutoCloseable {
 
     private void loop() {
         long delayMillis = MIN_RECONNECT_DELAY_MILLIS;
-        long timeoutNanos = INITIAL_HANDSHAKE_TIMEOUT_NANOS;
+        long initialTimeoutNanos =
+                isWan() ? MAX_HANDSHAKE_TIMEOUT_NANOS : INITIAL_HANDSHAKE_TIMEOUT_NANOS;
+        long timeoutNanos = initialTimeoutNanos;
         try {
             while (!connections.isClosed() && !closed) {
                 try {
                     PeerConnection connection = connect(timeoutNanos);
                     current = connection;
                     delayMillis = MIN_RECONNECT_DELAY_MILLIS;
-                    timeoutNanos = INITIAL_HANDSHAKE_TIMEOUT_NANOS;
+                    timeoutNanos = initialTimeoutNanos;
                     while (connection.isOpen() && !closed) {
                         wake.acquire();
                     }
@@ -173,7 +181,8 @@ public final class PeerDialer implements AutoCloseable {
         boolean started = false;
         try {
             socket.setTcpNoDelay(true);
-            socket.connect(remoteAddress, CONNECT_TIMEOUT_MILLIS);
+            socket.connect(
+                    remoteAddress, isWan() ? WAN_CONNECT_TIMEOUT_MILLIS : CONNECT_TIMEOUT_MILLIS);
             PeerStream stream = PeerStream.dial(socket, tls, keys);
             stream.write(connections.handshake(protocol, peerId));
             PeerHandshake peerHandshake = readPeerHandshake(stream, socket);

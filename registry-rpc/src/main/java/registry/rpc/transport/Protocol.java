@@ -39,4 +39,12 @@ public record Protocol(
     boolean isServerOnly() {
         return requiredRole == Role.SERVER;
     }
+
+    /**
+     * Returns whether this protocol connects datacenters. See "Slow links" in {@code
+     * docs/internals/rpc.md} for the timeouts that differ.
+     */
+    boolean isWan() {
+        return requiredRole == Role.FEDERATED;
+    }
 }
