@@ -73,6 +73,12 @@ final class CachedService {
     /** The time of the first failed query since the last successful one, or null. */
     private @Nullable Instant queryFailingSince;
 
+    /**
+     * The time since which all queries have failed without a report from the service's datacenter
+     * that it has no leader, or null.
+     */
+    private @Nullable Instant unreachableSince;
+
     /** The time of the first successful query since the last failed one, or null. */
     private @Nullable Instant querySucceedingSince;
 
@@ -258,14 +264,20 @@ final class CachedService {
                 && now.minus(REGISTRATION_GRACE_PERIOD).isAfter(instance.missingSince);
     }
 
-    void recordFailure(String reason, Instant now) {
+    void recordFailure(String reason, boolean isNoLeader, Instant now) {
         error = reason;
+        // Unless the query names one datacenter, the error may come from any of them.
+        boolean namesDatacenter =
+                service != null && service.selector().datacenter() != null && !isAnyDatacenter();
+        unreachableSince =
+                isNoLeader && namesDatacenter ? null : requireNonNullElse(unreachableSince, now);
         queryFailingSince = queryFailingSince == null ? now : queryFailingSince;
         querySucceedingSince = null;
     }
 
     void recordSuccess(Instant now) {
         queryFailingSince = null;
+        unreachableSince = null;
         querySucceedingSince = requireNonNullElse(querySucceedingSince, now);
         if (isQueryStable(now)) {
             lastStableQueryAt = now;
@@ -280,16 +292,17 @@ final class CachedService {
     /**
      * Returns whether a service in this one's chain of backups has a healthy instance.
      *
-     * <p>Its list is outdated once its query has failed for a whole grace period in which this
-     * service's query succeeded. Comparing only the current states would move traffic whenever the
-     * agent is unavailable, because the two queries fail and recover at different times.
+     * <p>Its list is outdated once it has been {@linkplain #unreachableSince unreachable} for a
+     * whole grace period in which this service's query succeeded. Comparing only the current states
+     * would move traffic whenever the agent is unavailable, because the two queries fail and
+     * recover at different times.
      */
     boolean canFailOverTo(CachedService backup, Instant now) {
         Instant stableUntil = isQueryStable(now) ? now : lastStableQueryAt;
         return backup.isKnown()
                 && backup.emptySince == null
-                && (backup.queryFailingSince == null
-                        || stableUntil.isBefore(backup.queryFailingSince.plus(QUERY_GRACE_PERIOD)));
+                && (backup.unreachableSince == null
+                        || stableUntil.isBefore(backup.unreachableSince.plus(QUERY_GRACE_PERIOD)));
     }
 
     boolean isKnown() {

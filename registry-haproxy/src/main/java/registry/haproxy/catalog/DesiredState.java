@@ -169,9 +169,15 @@ public final class DesiredState {
         services.keySet().retainAll(retained.stream().map(ServiceConfig::key).toList());
     }
 
-    synchronized void recordFailure(ServiceConfig service, URI agent, String reason) {
+    /**
+     * Records a failed query.
+     *
+     * @param isNoLeader whether the servers responded that they have no leader
+     */
+    synchronized void recordFailure(
+            ServiceConfig service, URI agent, String reason, boolean isNoLeader) {
         if (!Thread.currentThread().isInterrupted()) {
-            entryForUpdate(service).recordFailure(agent + ": " + reason, clock.now());
+            entryForUpdate(service).recordFailure(agent + ": " + reason, isNoLeader, clock.now());
         }
     }
 

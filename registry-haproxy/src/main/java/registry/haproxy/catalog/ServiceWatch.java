@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.AnyDatacenter;
+import registry.api.ErrorTexts;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
@@ -84,6 +85,13 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      */
     private record Response(HealthEntries entries, HealthEntries unfiltered, long index) {}
 
+    /** The response of servers that are reachable but have no leader. */
+    private static final class NoLeaderException extends IOException {
+        NoLeaderException(String message) {
+            super(message);
+        }
+    }
+
     /** An entry in a request to {@code /v1/internal/acl/authorize}. */
     private record Permission(String resource, String segment, String access) {}
 
@@ -133,7 +141,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 try {
                     clock.sleep(cursor.onResponse(query(client)));
                 } catch (IOException | RuntimeException | Error e) {
-                    handleFailure(client, e.getMessage() == null ? e.toString() : e.getMessage());
+                    handleFailure(client, e);
                 }
             }
         } catch (InterruptedException e) {
@@ -221,7 +229,12 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      */
     private static long indexOf(RegistryClient.Response response) throws IOException {
         if (!response.isOk()) {
-            throw new IOException("status " + response.status() + ": " + response.text().strip());
+            String text = response.text().strip();
+            String message = "status " + response.status() + ": " + text;
+            // An agent that cannot reach its own servers appends the reason to this text.
+            throw text.equals(ErrorTexts.NO_LEADER)
+                    ? new NoLeaderException(message)
+                    : new IOException(message);
         }
         // Without an index, the next query would not block, and the watch would busy-loop.
         return response.index()
@@ -367,7 +380,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         }
     }
 
-    private void handleFailure(RegistryClient client, String reason) throws InterruptedException {
+    private void handleFailure(RegistryClient client, Throwable error) throws InterruptedException {
+        String reason = Objects.requireNonNullElse(error.getMessage(), error.toString());
         if (cursor.failures() == 0) {
             log.warn(
                     "service query failed, keeping last known instances: service={} "
@@ -376,7 +390,11 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                     client.agent(),
                     LogSanitizer.of(reason));
         }
-        desired.recordFailure(service, client.agent(), LogSanitizer.of(reason, MAX_ERROR_LENGTH));
+        desired.recordFailure(
+                service,
+                client.agent(),
+                LogSanitizer.of(reason, MAX_ERROR_LENGTH),
+                error instanceof NoLeaderException);
         agentIndex = (agentIndex + 1) % agents.size();
         clock.sleep(cursor.onFailure());
     }

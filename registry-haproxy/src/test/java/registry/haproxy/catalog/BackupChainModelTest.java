@@ -70,7 +70,7 @@ class BackupChainModelTest {
         history.add(query);
         ServiceConfig service = chain.get(query.service());
         if (query.result() == Result.ERROR) {
-            state.recordFailure(service, URI.create("http://127.0.0.1:8500"), "status 500");
+            state.recordFailure(service, URI.create("http://127.0.0.1:8500"), "status 500", false);
             return;
         }
         var endpoint = new Endpoint(InetAddress.getLoopbackAddress(), query.service() + 1);

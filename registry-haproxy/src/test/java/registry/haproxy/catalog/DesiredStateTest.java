@@ -146,7 +146,7 @@ class DesiredStateTest {
         Thread.currentThread().interrupt();
         try {
             assertThat(state.applyResponse(service(""), draining(1), 7)).isEmpty();
-            state.recordFailure(service(""), AGENT, "closed");
+            state.recordFailure(service(""), AGENT, "closed", false);
         } finally {
             Thread.interrupted();
         }
@@ -163,7 +163,7 @@ class DesiredStateTest {
             for (int second = 0; second < 15; second++) {
                 // A response that ACLs have filtered is applied, and then counts as a failure.
                 state.applyResponse(web, draining(1), 7);
-                state.recordFailure(web, AGENT, "denied");
+                state.recordFailure(web, AGENT, "denied", false);
                 assertThat(state.view(web).queryFailingSince())
                         .isEqualTo(second < 10 ? null : start);
                 clock.advance(Duration.ofSeconds(1));
