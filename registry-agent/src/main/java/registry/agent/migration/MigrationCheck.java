@@ -52,6 +52,7 @@ public final class MigrationCheck {
         if (!config.node().devMode()) {
             checkDataDir();
         }
+        new TlsCheck(config, warnings, rejected).run();
         checkClusterFormation(config);
         if (config.node().server()) {
             checkFederation(config);

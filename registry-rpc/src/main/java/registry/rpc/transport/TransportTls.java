@@ -110,10 +110,12 @@ public final class TransportTls {
      * @throws IOException if a file is missing or invalid; the message is intended for the operator
      */
     public TransportTls(Config config) throws IOException {
-        this(
-                new AtomicReference<>(Current.of(config, config.files().load(TlsFiles.Trust.CA))),
-                null);
+        this(config, TlsFiles.Trust.CA);
         warnIfCertificateInvalid();
+    }
+
+    TransportTls(Config config, TlsFiles.Trust trust) throws IOException {
+        this(new AtomicReference<>(Current.of(config, config.files().load(trust))), null);
     }
 
     private TransportTls(AtomicReference<Current> current, @Nullable String expectedName) {

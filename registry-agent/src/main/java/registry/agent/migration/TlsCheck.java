@@ -1,0 +1,118 @@
+package registry.agent.migration;
+
+import java.io.IOException;
+import java.security.cert.CertificateParsingException;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import registry.agent.config.AgentConfig;
+import registry.common.tls.CertificateNames;
+import registry.common.tls.CipherSuites;
+import registry.common.tls.TlsFiles;
+import registry.rpc.transport.TlsSelfTest;
+import registry.rpc.transport.TransportTls;
+
+/** The part of the {@link MigrationCheck} that loads and tries out the TLS files. */
+record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<String> rejected) {
+    /** The extended key usage clientAuth (RFC 5280, section 4.2.1.12). */
+    private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
+
+    void run() {
+        AgentConfig.Https https = config.https();
+        if (!https.addresses().isEmpty()) {
+            load(https.files(), https.cipherSuites())
+                    .flatMap(loaded -> loaded.validityError(Instant.now()))
+                    .ifPresent(
+                            problem -> warnings.add(problem + ", so HTTPS clients may reject it"));
+        }
+        TransportTls.Config rpc = config.rpcTls();
+        if (rpc.isUsed()) {
+            load(rpc.files(), rpc.cipherSuites())
+                    .ifPresent(config.node().server() ? this::checkServer : this::checkClient);
+        }
+    }
+
+    private Optional<TlsFiles.Loaded> load(TlsFiles files, List<String> cipherSuites) {
+        try {
+            TlsFiles.Loaded loaded = files.load(TlsFiles.Trust.CA);
+            CipherSuites.enabled(loaded.context(), cipherSuites);
+            return Optional.of(loaded);
+        } catch (IOException e) {
+            String problem =
+                    e.getMessage()
+                            + ". The agent does not start until you correct the file or the setting";
+            // RPC and HTTPS usually share their files.
+            if (!rejected.contains(problem)) {
+                rejected.add(problem);
+            }
+            return Optional.empty();
+        }
+    }
+
+    private void checkServer(TlsFiles.Loaded loaded) {
+        TransportTls.Config rpc = config.rpcTls();
+        if (!rpc.verifyOutgoing()) {
+            if (rpc.verifyIncoming()) {
+                rejected.add(
+                        "verify_incoming is set without verify_outgoing, so servers would connect "
+                                + "without TLS and reject each other. Set verify_outgoing on every agent");
+            }
+        } else if (loaded.certificate() == null) {
+            rejected.add(
+                    "This server has no certificate, so agents with verify_outgoing cannot connect "
+                            + "to it. Set cert_file and key_file");
+        } else {
+            try {
+                TlsSelfTest.asServer(rpc);
+            } catch (IOException e) {
+                rejected.add(describeRejection(loaded, "agents with these settings", e));
+            }
+        }
+    }
+
+    private void checkClient(TlsFiles.Loaded loaded) {
+        TransportTls.Config rpc = config.rpcTls();
+        X509Certificate certificate = loaded.certificate();
+        String serverName =
+                "server.%s.%s".formatted(config.node().datacenter(), config.dns().domain());
+        if (certificate != null && CertificateNames.covers(certificate, serverName)) {
+            warnings.add(
+                    ("%s: the certificate covers %s, so this client agent can act as a server, even "
+                                    + "with verify_server_hostname. Give it a certificate without that name or wildcard")
+                            .formatted(loaded.file(), serverName));
+        }
+        if (certificate != null && rpc.verifyOutgoing()) {
+            try {
+                TlsSelfTest.asClient(rpc);
+            } catch (IOException e) {
+                // Consul also requires clientAuth. If it works without, then its servers do not
+                // verify clients, and the certificate serves only HTTPS.
+                boolean isForHttpsOnly = !rpc.verifyIncoming() && excludesClientAuth(certificate);
+                (isForHttpsOnly ? warnings : rejected)
+                        .add(describeRejection(loaded, "servers with verify_incoming", e));
+            }
+        }
+    }
+
+    private static boolean excludesClientAuth(X509Certificate certificate) {
+        try {
+            List<String> usages = certificate.getExtendedKeyUsage();
+            return usages != null && !usages.contains(CLIENT_AUTH);
+        } catch (CertificateParsingException e) {
+            return false;
+        }
+    }
+
+    private String describeRejection(TlsFiles.Loaded loaded, String peers, IOException failure) {
+        // The handshake does not name this cause, because a client withholds such a certificate.
+        String reason =
+                loaded.authority() == null
+                        ? "its chain does not lead to a CA in " + config.rpcTls().ca()
+                        : failure.getMessage();
+        return ("%s: %s reject this certificate: %s. Replace it with one that meets the "
+                        + "\"Certificate requirements\" in docs/guides/tls.md")
+                .formatted(loaded.file(), peers, reason);
+    }
+}
