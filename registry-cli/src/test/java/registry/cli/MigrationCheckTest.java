@@ -60,6 +60,7 @@ class MigrationCheckTest {
                     bootstrap_expect = 3             | ''                          | Rejected  | requires 'server = true'
                     bootstrap_expect = 3             | -server                     | Unchecked | WAN join is one-way
                     retry_join_wan = ["127.0.0.3"]   | -server -bootstrap          | Warnings  | WAN join is one-way
+                    acl_datacenter = "dc0"           | -server -bootstrap          | Rejected  | servers of dc0 in retry_join_wan
                     enable_syslog = true             | ''                          | Warnings  | enable_syslog has no effect
                     limits { rpc_rate = 5 }          | ''                          | Warnings  | not rate limited
                     connect { enabled = true }       | ''                          | Unchecked | connectAware
@@ -98,7 +99,7 @@ class MigrationCheckTest {
                 check("primary_datacenter = \"DC1\" acl { enabled = %s }".formatted(acls), flags);
 
         assertThat(result.code()).isEqualTo(code);
-        assertThat(result.out().contains("List the servers of \"DC1\"")).isEqualTo(code == 1);
+        assertThat(result.out().contains("List the servers of dc1")).isEqualTo(code == 1);
     }
 
     @ParameterizedTest

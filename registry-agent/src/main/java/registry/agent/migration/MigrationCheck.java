@@ -128,15 +128,12 @@ public final class MigrationCheck {
         } else {
             unchecked.add("Whether there are other datacenters: a " + oneWayRule);
         }
-        String primary = settings.path("primary_datacenter").asText();
-        boolean isSecondary =
-                !primary.isEmpty() && !primary.equalsIgnoreCase(config.node().datacenter());
-        if (isSecondary && config.acl().server().enabled() && !joinsWan) {
-            rejected.add(
-                    ("primary_datacenter is \"%s\", but retry_join_wan has no address, so this "
-                                    + "server cannot replicate ACLs. List the servers of \"%s\" in "
-                                    + "retry_join_wan")
-                            .formatted(primary, primary));
-        }
+        config.wan()
+                .replicationProblem()
+                .ifPresent(problem -> {
+                    // The loader only warns about this, because the server does start.
+                    warnings.removeIf(warning -> warning.endsWith(problem));
+                    rejected.add("retry_join_wan: " + problem);
+                });
     }
 }
