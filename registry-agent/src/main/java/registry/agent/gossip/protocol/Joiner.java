@@ -16,7 +16,11 @@ import registry.common.identity.MembershipView.State;
  *
  * <ol>
  *   <li>Each seed has a backoff, which starts at one second and doubles with every attempt. Seeds
- *       that are due are contacted one at a time, and those that are already known are skipped.
+ *       that are already known are skipped.
+ *   <li>Each round contacts one join address and one remembered member that are due. With more than
+ *       ten join addresses, it contacts a tenth of them if they are new or if this node knows no
+ *       server. All are thus tried within three seconds, before a server stops listening for other
+ *       clusters.
  *   <li>A request is pending until the seed responds or the connection fails. A pending request is
  *       probably in the queue of a busy node, so it is repeated cheaply: a short {@code
  *       retry_interval} does not limit the backoff, and the member table is not requested again.
@@ -34,10 +38,17 @@ final class Joiner {
 
     private static final long MAX_ISOLATED_BACKOFF_MILLIS = 8_000;
 
-    /** The minimum time between two requests. A seed usually responds within this time. */
+    /** The minimum time between two rounds. A seed usually responds within this time. */
     private static final long REQUEST_INTERVAL_MILLIS = 300;
 
+    private static final int ROUNDS_PER_SWEEP = 10;
+
     private static final long LONG_AGO = Long.MIN_VALUE / 2;
+
+    /** The second key keeps untried seeds in front after {@link #onStarted}. */
+    private static final Comparator<Backoff> LONGEST_WAITING_FIRST =
+            Comparator.<Backoff>comparingLong(backoff -> backoff.lastAttemptAt)
+                    .thenComparingLong(backoff -> backoff.millis);
 
     private final LocalNode node;
     private final LocalClock clock;
@@ -52,6 +63,9 @@ final class Joiner {
         private long lastAttemptAt = LONG_AGO;
         private long millis;
         private boolean isPending;
+
+        /** Whether the member table is requested only after the seed has responded. */
+        private boolean isTableDeferred;
 
         void onAttempt() {
             long limit = Math.max(retryIntervalMillis, MAX_ISOLATED_BACKOFF_MILLIS);
@@ -109,6 +123,12 @@ final class Joiner {
     /** Records that the node at a join address has responded. */
     void onResponse(String joinAddress) {
         onOutcome(seed -> seed.addressText().equals(joinAddress));
+        seeds.forEach((seed, backoff) -> {
+            if (backoff.isTableDeferred && seed.addressText().equals(joinAddress) && isAlone()) {
+                backoff.isTableDeferred = false;
+                dissemination.contact(seed, true);
+            }
+        });
     }
 
     /** Records that the connection to an address was lost or could not be opened. */
@@ -147,7 +167,7 @@ final class Joiner {
             lookup.onOutcome();
             node.emit(new ProtocolAction.FindSeeds());
         }
-        contactNextSeed(isIsolated);
+        contactDueSeeds(isIsolated);
         long nextRequestAt = ProbeTarget.NEVER;
         for (Backoff backoff : seeds.values()) {
             nextRequestAt = Math.min(nextRequestAt, backoff.dueAt(isIsolated));
@@ -158,28 +178,45 @@ final class Joiner {
         wakeAt = Math.min(wakeAt, nextRequestAt);
     }
 
-    private void contactNextSeed(boolean isIsolated) {
-        long now = clock.now();
-        if (now < lastRequestAt + REQUEST_INTERVAL_MILLIS) {
+    private void contactDueSeeds(boolean isIsolated) {
+        if (clock.now() < lastRequestAt + REQUEST_INTERVAL_MILLIS) {
             return;
         }
+        long joinAddresses = seeds.keySet().stream().filter(Seed::isJoinAddress).count();
+        contact(Seed::isJoinAddress, Math.ceilDiv(joinAddresses, ROUNDS_PER_SWEEP), isIsolated);
+        contact(seed -> !seed.isJoinAddress(), 1, isIsolated);
+    }
+
+    private void contact(Predicate<Seed> filter, long maxRequests, boolean isIsolated) {
+        long now = clock.now();
         List<Map.Entry<Seed, Backoff>> due =
                 seeds.entrySet().stream()
+                        .filter(entry -> filter.test(entry.getKey()))
                         .filter(entry -> now >= entry.getValue().dueAt(isIsolated))
-                        .sorted(Comparator.comparingLong(entry -> entry.getValue().lastAttemptAt))
+                        .sorted(Map.Entry.comparingByValue(LONGEST_WAITING_FIRST))
                         .toList();
+        boolean knowsServer =
+                node.table.liveExcept(node.id()).stream().anyMatch(MemberRecord::server);
+        int requests = 0;
         for (Map.Entry<Seed, Backoff> entry : due) {
             Backoff backoff = entry.getValue();
-            boolean wantsTable = !backoff.isPending && isAlone();
-            backoff.onAttempt();
-            if (!isKnown(entry.getKey())) {
-                lastRequestAt = now;
-                dissemination.contact(entry.getKey(), wantsTable);
+            boolean isUrgent = !knowsServer || backoff.lastAttemptAt == LONG_AGO;
+            if (requests >= (isUrgent ? maxRequests : 1)) {
                 return;
             }
-            // A skipped seed counts as an attempt. Otherwise, all nodes would contact an overloaded
-            // server at the moment when they mark it as failed.
-            backoff.onOutcome();
+            boolean wantsTable = !backoff.isPending && isAlone();
+            backoff.onAttempt();
+            if (isKnown(entry.getKey())) {
+                // A skipped seed counts as an attempt. Otherwise, all nodes would contact an
+                // overloaded server at the moment when they mark it as failed.
+                backoff.onOutcome();
+            } else {
+                // The table can be large, so it is not requested from every seed of a round.
+                backoff.isTableDeferred = wantsTable && requests > 0;
+                dissemination.contact(entry.getKey(), wantsTable && requests == 0);
+                requests++;
+                lastRequestAt = now;
+            }
         }
     }
 

@@ -2,14 +2,17 @@ package registry.agent.gossip.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
@@ -126,6 +129,87 @@ class JoinerTest {
         start(30, 0);
         runUntil(4_000);
         assertThat(requestTimes()).containsExactly(0L, 300L, 1_000L, 1_300L, 3_000L, 3_300L);
+    }
+
+    private static List<InetSocketAddress> addresses(String host, int count) {
+        return IntStream.rangeClosed(1, count)
+                .mapToObj(port -> new InetSocketAddress(host, port))
+                .toList();
+    }
+
+    private List<InetSocketAddress> contacted(boolean onlyForTable) {
+        var contacted = new ArrayList<InetSocketAddress>();
+        for (Timed timed : actions) {
+            if (timed.action() instanceof ProtocolAction.SendMessage send
+                    && (!onlyForTable || send.message().wantsTable())) {
+                contacted.addAll(send.to());
+            }
+        }
+        return contacted;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3, 100", "19, 0", "100, 0", "100, 100", "1000, 3"})
+    void triesEveryJoinAddressWithinThreeSeconds(int count, int rememberedCount) {
+        List<InetSocketAddress> joinAddresses = addresses("10.0.1.1", count);
+        List<InetSocketAddress> remembered = addresses("10.0.2.1", rememberedCount);
+        var all = new ArrayList<Seed>();
+        joinAddresses.forEach(address -> all.add(Seed.joinAddress(address)));
+        remembered.forEach(address -> all.add(new Seed(address, "id")));
+        seeds = new ProtocolEvent.Seeds(all, false);
+        start(30, 0);
+        runUntil(2_000);
+        step(new ProtocolEvent.Started());
+        runUntil(3_000);
+        assertThat(contacted(false))
+                .containsAll(joinAddresses)
+                .filteredOn(remembered::contains)
+                .hasSizeGreaterThanOrEqualTo(Math.min(10, rememberedCount));
+    }
+
+    /** Starts with 100 join addresses, and delivers a response from one of the first round. */
+    private InetSocketAddress joinThroughOneOfHundred(MemberRecord responder) {
+        var all = addresses("10.0.1.1", 100).stream().map(Seed::joinAddress).toList();
+        seeds = new ProtocolEvent.Seeds(all, false);
+        start(1, 0);
+        runUntil(1);
+        Seed seed = Seed.joinAddress(contacted(false).getLast());
+        var envelope = new GossipMessage.Envelope(List.of(SELF.id()), seed.addressText());
+        var response = GossipMessage.of(responder, 0, List.of()).withEnvelope(envelope);
+        step(new ProtocolEvent.Message(responder.process(), response));
+        return seed.address();
+    }
+
+    @Test
+    void requestsTableOnlyFromFirstSeedOfRoundAndFromResponder() {
+        InetSocketAddress responder = joinThroughOneOfHundred(SERVER);
+        assertThat(contacted(true)).containsExactly(contacted(false).getFirst(), responder);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 10", "false, 100"})
+    void slowsDownAfterFirstSweepOnlyIfServerIsKnown(boolean isServer, int laterRequests) {
+        joinThroughOneOfHundred(
+                new MemberRecord(
+                        SERVER.id(),
+                        "n2",
+                        "10.0.0.2",
+                        8301,
+                        isServer,
+                        isServer ? 8300 : 0,
+                        SERVER.tags(),
+                        SERVER.metadata(),
+                        SERVER.process(),
+                        1,
+                        1,
+                        State.ALIVE,
+                        0));
+        List<InetSocketAddress> all = addresses("10.0.1.1", 100);
+        runUntil(3_000);
+        assertThat(contacted(false)).containsAll(all);
+        actions.clear();
+        runUntil(6_000);
+        assertThat(contacted(false)).filteredOn(all::contains).hasSize(laterRequests);
     }
 
     @Test
