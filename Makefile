@@ -30,7 +30,7 @@ RUNTIME_DIR := target/with-runtime/registry
 RUNTIME_STAMP := $(RUNTIME_DIR)/.complete$(AOT)
 NATIVE_DIR := target/registry-native
 # The tests that `make native-metadata` traces. Together they use every library.
-TRACED := ConformanceIT,ConsulDataIT,DamagedDatabaseIT,HaproxyChangeIT,HostSettingsIT,HttpsIT,RuntimeIT,SnapshotInstallIT
+TRACED := AutoJoinIT,ConformanceIT,ConsulDataIT,DamagedDatabaseIT,HaproxyChangeIT,HostSettingsIT,HttpsIT,RuntimeIT,SnapshotInstallIT
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
 # DOCS_URL is the address of the documentation site, to which the web UI links by default.
 # Maven prints only compiler warnings and test summaries. See .mvn/maven.config.

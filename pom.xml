@@ -65,6 +65,7 @@
     <nullaway.version>0.14.3</nullaway.version>
     <pcollections.version>5.0.0</pcollections.version>
     <protobuf.version>3.25.5</protobuf.version>
+    <aws-sdk.version>2.59.7</aws-sdk.version>
     <httpcore.version>5.4.3</httpcore.version>
     <msgpack.version>0.9.12</msgpack.version>
     <nimbus-jose-jwt.version>10.10</nimbus-jose-jwt.version>
@@ -283,6 +284,11 @@
         <groupId>org.apache.httpcomponents.core5</groupId>
         <artifactId>httpcore5</artifactId>
         <version>${httpcore.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>http-auth-aws</artifactId>
+        <version>${aws-sdk.version}</version>
       </dependency>
       <dependency>
         <groupId>org.msgpack</groupId>

@@ -335,6 +335,12 @@ client() {
         nomad)
             files=$(conda traefik) && program=$(conda nomad) || { missing "$1"; return; }
             report "$1" bash "$CLIENTS/nomad.sh" "$program" "$files" "$RUN" ;;
+        moto)
+            files=$(conda moto) || { missing "$1"; return; }
+            report "$1" bash "$CLIENTS/cloud.sh" moto "$RUN" "${files%/*}" ;;
+        cloud-stub)
+            files=$(conda moto) && program=$(conda nomad) || { missing "$1"; return; }
+            report "$1" bash "$CLIENTS/cloud.sh" stub "$RUN" "${files%/*}" "$program" "$(sh dev/build/find-jdk.sh)/bin/java" ;;
         nomad-identity)
             program=$(conda nomad) || { missing "$1"; return; }
             report "$1" bash "$CLIENTS/nomad-identity.sh" "$program" "$HERE/target/registry/bin/registry" "$RUN" ;;
@@ -373,9 +379,9 @@ client() {
     esac
 }
 
-ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent prometheus datacenters consul traefik vault docker-services external-services nomad nomad-identity terraform go node testutil dnsmasq unbound haproxy ansible patroni"
+ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent prometheus datacenters consul traefik vault docker-services external-services nomad nomad-identity terraform go node testutil dnsmasq unbound haproxy ansible patroni moto cloud-stub"
 # The clients that need a program from conda-forge.
-CONDA="prometheus datacenters consul traefik vault nomad nomad-identity terraform go testutil"
+CONDA="prometheus datacenters consul traefik vault nomad nomad-identity terraform go testutil moto cloud-stub"
 REQUESTS=(python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna)
 start_agent
 [ -n "$REGISTRY_ACL" ] && start_neighbor

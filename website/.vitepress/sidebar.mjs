@@ -62,6 +62,7 @@ const sections = {
       'Configure logging': 'guides/logging',
       'Drain and restart nodes': 'guides/maintenance',
       'Add or remove a server': 'guides/servers',
+      'Join a cluster in a cloud': 'guides/cloud-auto-join',
       'Upgrade or roll back': 'guides/upgrade',
       'Back up and restore': 'guides/backup-restore',
     },

@@ -116,9 +116,9 @@ final class ClusterComponents {
                 closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
         server = closer.register(createServer(storage, raftStorage, transport, members, metrics));
         datacenters =
-                config.wan().servers().isEmpty()
-                        ? null
-                        : closer.register(new WanDirectory(config, tls, storage.keyring));
+                config.wan().joinsOthers()
+                        ? closer.register(new WanDirectory(config, tls, storage.keyring))
+                        : null;
         if (!config.wan().primary().isEmpty()) {
             // Even without a path to the primary, a secondary must not act as the ACL authority.
             server.startAclReplication(
@@ -243,8 +243,9 @@ final class ClusterComponents {
         }
     }
 
-    /** Starts the discovery of remote datacenters, if any are configured. */
+    /** Lets cloud auto-join observe the leader, and starts the discovery of remote datacenters. */
     void start() {
+        membership.setLeaderCheck(() -> router.leaderAddress().isPresent());
         if (datacenters != null) {
             datacenters.start();
         }

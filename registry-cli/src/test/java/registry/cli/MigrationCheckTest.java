@@ -61,6 +61,9 @@ class MigrationCheckTest {
                     bootstrap_expect = 3             | -server                     | Unchecked | WAN join is one-way
                     retry_join_wan = ["127.0.0.3"]   | -server -bootstrap          | Warnings  | WAN join is one-way
                     acl_datacenter = "dc0"           | -server -bootstrap          | Rejected  | servers of dc0 in retry_join_wan
+                    retry_join = ["provider=azure"]  | ''                          | Rejected  | use exec=
+                    retry_join = ["provider=gce tag_value=a credentials_file=b"] | '' | Rejected | credentials_file
+                    ''                               | -retry-join=exec=false      | Unchecked | exec=false
                     enable_syslog = true             | ''                          | Warnings  | enable_syslog has no effect
                     limits { rpc_rate = 5 }          | ''                          | Warnings  | not rate limited
                     connect { enabled = true }       | ''                          | Unchecked | connectAware
@@ -88,6 +91,7 @@ class MigrationCheckTest {
     @CsvSource({
         "true,  -server -datacenter=dc2, 1",
         "true,  -server -datacenter=dc2 -retry-join-wan=127.0.0.3, 0",
+        "true,  -server -datacenter=dc2 -retry-join-wan=exec=false, 0",
         "true,  -server -datacenter=dc2 -join-wan=127.0.0.3, 0",
         "true,  -server -datacenter=dc1, 0",
         "true,  -datacenter=dc2, 0",

@@ -45,7 +45,8 @@ final class ReadOnlyTokenIT {
                                 "agent_recovery": "$MARKER-recovery", "replication": "$MARKER-replication"}},
              "log_level": "trace", "enable_debug": true, "enable_script_checks": true,
              "telemetry": {"prometheus_retention_time": "1m"},
-             "retry_join": ["provider=aws secret_access_key=$MARKER"],
+             "retry_join": ["provider=azure secret_access_key=$MARKER", "exec=ls --key=$MARKER", "exec=echo $MARKER",
+               "provider=aws endpoint=http://127.0.0.1:1 region=r tag_key=a access_key_id=$MARKER secret_access_key=$MARKER session_token=$MARKER"],
              "services": [{"name": "web", "token": "$ROOT", "checks": $CHECKS},
                           {"name": "denied", "token": "$MARKER-unknown"}],
              "watches": [
@@ -148,6 +149,9 @@ final class ReadOnlyTokenIT {
                     .hasSizeGreaterThanOrEqualTo(FAILING_HANDLERS);
             assertThat(log)
                     .contains(
+                            "entry=\"exec=ls\" error",
+                            "entry=\"exec=echo\" error",
+                            "tag_key=a\" error",
                             "failed to save snapshot",
                             "Watch errored: type=services",
                             "failed to fetch JWKS");

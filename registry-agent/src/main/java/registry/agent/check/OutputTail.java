@@ -54,7 +54,8 @@ public final class OutputTail {
         total += length;
     }
 
-    synchronized long total() {
+    /** Returns the number of bytes written, including the discarded ones. */
+    public synchronized long total() {
         return total;
     }
 

@@ -15,10 +15,10 @@ import registry.common.net.IpNetwork;
  * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. The rules
  * are based on Go's {@code golang.org/x/net/http/httpproxy} package.
  */
-record ProxyEnvironment(String http, String https, List<String> noProxy) {
+public record ProxyEnvironment(String http, String https, List<String> noProxy) {
     static final ProxyEnvironment SYSTEM = of(System.getenv());
 
-    static ProxyEnvironment of(Map<String, String> environment) {
+    public static ProxyEnvironment of(Map<String, String> environment) {
         return new ProxyEnvironment(
                 variable(environment, "HTTP_PROXY"),
                 variable(environment, "HTTPS_PROXY"),
@@ -36,7 +36,7 @@ record ProxyEnvironment(String http, String https, List<String> noProxy) {
      * Returns the proxy for a URL, or null to connect directly. Loopback addresses and {@code
      * localhost} are never proxied.
      */
-    @Nullable GoUrl proxyFor(GoUrl server) {
+    public @Nullable GoUrl proxyFor(GoUrl server) {
         String proxy = server.scheme().equals("https") ? https : http;
         String host = server.host().toLowerCase(Locale.ROOT);
         InetAddress address = IpAddresses.isIp(host) ? InetAddress.ofLiteral(host) : null;

@@ -47,7 +47,7 @@ public record ScriptCheck() implements Check {
             throws InterruptedException {
         Process process;
         try {
-            process = DiskIo.call(() -> start(args));
+            process = DiskIo.call(() -> inNewGroup(args).redirectErrorStream(true).start());
         } catch (IOException e) {
             return CheckResult.critical(String.valueOf(e.getMessage()));
         }
@@ -88,17 +88,19 @@ public record ScriptCheck() implements Check {
                                 GoDuration.format(timeout), text.isEmpty() ? "" : "\n\n" + text));
     }
 
-    private static Process start(List<String> args) throws IOException {
+    /**
+     * Prepares a command that has no input and that {@link #killGroup} can stop.
+     *
+     * @throws IOException if {@link #resolve} fails
+     */
+    public static ProcessBuilder inNewGroup(List<String> args) throws IOException {
         List<String> command = new ArrayList<>();
         if (HAS_SETSID) {
             command.add("/usr/bin/setsid");
         }
         command.add(resolve(args.getFirst()));
         command.addAll(args.subList(1, args.size()));
-        return HostEnvironment.restore(new ProcessBuilder(command))
-                .redirectErrorStream(true)
-                .redirectInput(DEV_NULL)
-                .start();
+        return HostEnvironment.restore(new ProcessBuilder(command)).redirectInput(DEV_NULL);
     }
 
     /**
@@ -140,7 +142,7 @@ public record ScriptCheck() implements Check {
      * Kills the process and all of its descendants. Also kills its process group if {@code setsid}
      * is available.
      */
-    private static void killGroup(Process process) {
+    public static void killGroup(Process process) {
         List<ProcessHandle> descendants = process.descendants().toList();
         if (HAS_SETSID) {
             try {
@@ -149,9 +151,7 @@ public record ScriptCheck() implements Check {
                         .redirectOutput(DEV_NULL)
                         .start();
             } catch (IOException e) {
-                log.warn(
-                        "failed to kill process group of script check: error=\"{}\"",
-                        e.getMessage());
+                log.warn("failed to kill process group of command: error=\"{}\"", e.getMessage());
             }
         }
         descendants.forEach(ProcessHandle::destroyForcibly);

@@ -10,8 +10,8 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.config.AgentConfig.Addresses;
 import registry.common.net.IpAddresses;
 
@@ -21,7 +21,9 @@ import registry.common.net.IpAddresses;
  */
 record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<String> warnings) {
     private static final String UNIX = "unix://";
-    private static final Pattern PROVIDER = Pattern.compile("(?:^|\\s)provider=([\\w-]*)");
+
+    /** Any entry with an equals sign, unless that is inside or after an address template. */
+    private static final Pattern AUTO_JOIN = Pattern.compile("^[^{]*=|provider=");
 
     Addresses bind() {
         String bind = bindAddr();
@@ -99,28 +101,48 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
         return List.copyOf(listeners);
     }
 
-    /**
-     * Returns the join addresses under {@code key}. Cloud auto-join entries are skipped with a
-     * warning.
-     */
+    /** Returns the join addresses under {@code key}, without the {@link #autoJoin} entries. */
     List<String> join(String key) {
         var nodes = new ArrayList<String>();
         for (String text : settings.getStrings(key)) {
-            Matcher provider = PROVIDER.matcher(text);
-            if (provider.find()) {
-                // Log only the provider, because the rest of the entry may contain credentials.
-                warnings.accept(
-                        ("%s: cloud auto-join (\"provider=%s\") is not supported: list the "
-                                        + "servers by IP address or DNS name")
-                                .formatted(key, provider.group(1)));
-            } else if (text.contains("{{")) {
+            if (text.isBlank() || AUTO_JOIN.matcher(text).find()) {
+                continue;
+            }
+            if (text.contains("{{")) {
                 AddressTemplate.expandOptional(key, text, hostDefaults, warnings)
                         .ifPresent(found -> nodes.addAll(List.of(found.split("\\s+", -1))));
-            } else if (!text.isBlank()) {
+            } else {
                 nodes.add(text.strip());
             }
         }
         return List.copyOf(nodes);
+    }
+
+    /** Returns the cloud auto-join entries under the keys, and reports each unusable one. */
+    List<AutoJoinEntry> autoJoin(Consumer<String> onSkipped, String... keys) {
+        var entries = new ArrayList<AutoJoinEntry>();
+        for (String key : keys) {
+            List<String> texts = settings.getStrings(key);
+            for (int i = 0; i < texts.size(); i++) {
+                if (!AUTO_JOIN.matcher(texts.get(i)).find()) {
+                    continue;
+                }
+                String skipped = "%s[%d]: cloud auto-join entry is skipped: ".formatted(key, i);
+                if (key.equals("start_join")) {
+                    onSkipped.accept(skipped + "move provider= and exec= entries to retry_join");
+                    continue;
+                }
+                try {
+                    entries.add(AutoJoinEntry.parse(texts.get(i).strip()));
+                } catch (IllegalArgumentException e) {
+                    onSkipped.accept(
+                            skipped
+                                    + e.getMessage()
+                                    + ". Correct the entry, or use exec= with a command that prints the addresses");
+                }
+            }
+        }
+        return List.copyOf(entries);
     }
 
     /**

@@ -12,6 +12,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
 import registry.agent.token.AgentTokens;
@@ -131,13 +132,18 @@ public record AgentConfig(
     public record Gossip(
             List<String> startJoin,
             List<String> retryJoin,
+            List<AutoJoinEntry> autoJoin,
             Duration retryInterval,
             int retryMax,
             boolean rejoinAfterLeave,
             Duration reconnectTimeout,
             Keyring.Config security) {
         public boolean joinsOthers() {
-            return !startJoin.isEmpty() || !retryJoin.isEmpty();
+            return !startJoin.isEmpty() || hasRetryJoin();
+        }
+
+        public boolean hasRetryJoin() {
+            return !retryJoin.isEmpty() || !autoJoin.isEmpty();
         }
     }
 
@@ -259,13 +265,21 @@ public record AgentConfig(
      * ACLs or is not in a secondary datacenter.
      */
     public record Wan(
-            List<String> servers, Duration interval, boolean translateAddrs, String primary) {
+            List<String> servers,
+            List<AutoJoinEntry> autoJoin,
+            Duration interval,
+            boolean translateAddrs,
+            String primary) {
+        public boolean joinsOthers() {
+            return !servers.isEmpty() || !autoJoin.isEmpty();
+        }
+
         /**
          * Returns a message about {@code retry_join_wan}, with a remedy, if this is a server of a
          * secondary datacenter and that list is empty.
          */
         public Optional<String> replicationProblem() {
-            if (primary.isEmpty() || !servers.isEmpty()) {
+            if (primary.isEmpty() || joinsOthers()) {
                 return Optional.empty();
             }
             return Optional.of(

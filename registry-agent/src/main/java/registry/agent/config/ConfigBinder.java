@@ -33,7 +33,11 @@ import registry.server.config.ServerConfig;
  * combinations of keys.
  */
 record ConfigBinder(
-        Settings settings, boolean devMode, HostDefaults hostDefaults, Consumer<String> warnings) {
+        Settings settings,
+        boolean devMode,
+        HostDefaults hostDefaults,
+        Consumer<String> warnings,
+        Consumer<String> skippedJoinEntries) {
     private static final Pattern DATACENTER = Pattern.compile("[a-z0-9_-]+");
     private static final Pattern UUID =
             Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
@@ -132,6 +136,7 @@ record ConfigBinder(
         return new AgentConfig.Gossip(
                 addresses.join("start_join"),
                 addresses.join("retry_join"),
+                addresses.autoJoin(skippedJoinEntries, "start_join", "retry_join"),
                 settings.getDuration("retry_interval"),
                 settings.getInt("retry_max"),
                 settings.getBoolean("rejoin_after_leave"),
@@ -170,15 +175,24 @@ record ConfigBinder(
             boolean server, String datacenter, AgentConfig.Acl acl, AddressBinder addresses) {
         var servers = new ArrayList<>(addresses.join("start_join_wan"));
         servers.addAll(addresses.join("retry_join_wan"));
-        if (!server && !servers.isEmpty()) {
+        var autoJoin =
+                new ArrayList<>(
+                        addresses.autoJoin(
+                                server ? skippedJoinEntries : warnings,
+                                "start_join_wan",
+                                "retry_join_wan"));
+        boolean hasEntries = !servers.isEmpty() || !autoJoin.isEmpty();
+        if (!server && hasEntries) {
             warnings.accept(
                     "retry_join_wan and start_join_wan have no effect on a client agent: "
                             + "only servers connect to other datacenters");
             servers.clear();
+            autoJoin.clear();
         }
         var wan =
                 new AgentConfig.Wan(
                         List.copyOf(servers),
+                        List.copyOf(autoJoin),
                         settings.getDuration("retry_interval_wan"),
                         settings.getBoolean("translate_wan_addrs"),
                         server && acl.server().enabled() ? primary(datacenter) : "");

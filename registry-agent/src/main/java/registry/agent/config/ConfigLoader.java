@@ -119,7 +119,7 @@ public final class ConfigLoader {
                 String.join("\n", next.healthWatchErrors()));
         var effective = new Settings(running.withReloadableValuesOf(next), SettingsTable.CONFIG);
         AgentConfig config =
-                new ConfigBinder(effective, sources.devMode(), hostDefaults, _ -> {})
+                new ConfigBinder(effective, sources.devMode(), hostDefaults, _ -> {}, _ -> {})
                         .bind(next.config().definitions());
         return new LoadedConfig(config, next.warnings(), next.errors(), List.of(), next.settings());
     }
@@ -252,7 +252,8 @@ public final class ConfigLoader {
                         new Settings(settings, SettingsTable.CONFIG),
                         sources.devMode(),
                         hostDefaults,
-                        warnings::add);
+                        warnings::add,
+                        isReporting ? errors::add : warnings::add);
         AgentConfig config = binder.bind(definitions);
         rejectForbiddenScripts(config);
         checkHttpsCertificate(config);

@@ -23,9 +23,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.agent.autojoin.AutoJoinPoller;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.encryption.IdentityProbe;
@@ -88,6 +90,7 @@ public final class GossipMembership implements Membership {
     @GuardedBy("itself")
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
+    private final List<AutoJoinPoller> autoJoin;
     private final RetryJoin seeds;
     private final MemberFileWriter memberFileWriter;
     private final GossipSockets sockets;
@@ -107,6 +110,9 @@ public final class GossipMembership implements Membership {
             new Loop("gossip-listeners", Clock.SYSTEM, _ -> notifyListeners());
     private final Loop seedFinder = new Loop("gossip-seeds", Clock.SYSTEM, _ -> findSeeds());
 
+    private volatile BooleanSupplier hasLeader = () -> false;
+    private volatile boolean isFirstLookupPending;
+
     /**
      * Loads the last known members from disk. The gossip port is not bound until {@link #open} is
      * called.
@@ -117,10 +123,22 @@ public final class GossipMembership implements Membership {
         table = new MemberTable(options.reconnectTimeout().toMillis(), LEFT_MEMBER_TTL.toMillis());
         var names = new ArrayList<>(options.startJoin());
         names.addAll(options.retryJoin());
+        autoJoin =
+                options.autoJoin().stream()
+                        .map(entry ->
+                                new AutoJoinPoller(
+                                        entry,
+                                        options.retryInterval(),
+                                        () -> hasLeader.getAsBoolean(),
+                                        seedFinder::wake,
+                                        Clock.SYSTEM))
+                        .toList();
+        isFirstLookupPending = !autoJoin.isEmpty();
         seeds =
                 new RetryJoin(
                         InetAddress::getAllByName,
                         names,
+                        autoJoin,
                         config.endpoint().port(),
                         config.memberFile(),
                         config::isSelf);
@@ -145,7 +163,7 @@ public final class GossipMembership implements Membership {
         connectivity = new ConnectivityCheck(initialRecord, table, config.keyring());
         keyrings = new KeyringManager(config.keyring(), config.nodeName());
         joinTargets = new JoinTargets(initialRecord.datacenter(), table);
-        int retryMax = options.retryJoin().isEmpty() ? 0 : options.retryMax();
+        int retryMax = options.hasRetryJoin() ? options.retryMax() : 0;
         boolean isEstablished =
                 config.hasAcls() && (seeds.hasRememberedMembers() || !seeds.hasOthers());
         var joinPolicy = new JoinPolicy(options.retryInterval(), retryMax, isEstablished);
@@ -159,6 +177,9 @@ public final class GossipMembership implements Membership {
                         : respondToProbe(request.expected()));
         resources.push(notifier);
         resources.push(seedFinder);
+        for (AutoJoinPoller entry : autoJoin) {
+            resources.push(entry);
+        }
         resources.push(memberFileWriter);
         resources.push(keyrings);
         resources.push(() -> nameChecked.cancel(false));
@@ -170,6 +191,11 @@ public final class GossipMembership implements Membership {
      */
     public boolean hasSeeds() {
         return seeds.hasOthers();
+    }
+
+    /** Sets the nonblocking check for a leader. Cloud auto-join polls less while there is one. */
+    public void setLeaderCheck(BooleanSupplier check) {
+        hasLeader = check;
     }
 
     // Startup
@@ -264,6 +290,7 @@ public final class GossipMembership implements Membership {
     }
 
     private void connect() throws IOException {
+        autoJoin.forEach(AutoJoinPoller::start);
         // Save this node's incarnation number to disk before other members can learn it.
         CompletableFuture<Void> incarnationSaved = CompletableFuture.runAsync(seeds::tryWrite);
         try {
@@ -287,9 +314,11 @@ public final class GossipMembership implements Membership {
     }
 
     private Duration findSeeds() {
+        boolean isIncomplete = autoJoin.stream().anyMatch(AutoJoinPoller::isFirstLookupPending);
         ProtocolEvent.Seeds found = seeds.find();
         joinTargets.setSeeds(found.seeds());
         protocol.accept(found);
+        isFirstLookupPending = isIncomplete;
         return Loop.UNTIL_WOKEN;
     }
 
@@ -397,6 +426,11 @@ public final class GossipMembership implements Membership {
     @Override
     public boolean isJoining() {
         return !opened.isDone();
+    }
+
+    @Override
+    public boolean isFirstLookupPending() {
+        return isFirstLookupPending;
     }
 
     @Override

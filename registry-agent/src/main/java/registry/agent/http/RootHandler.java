@@ -43,15 +43,17 @@ final class RootHandler extends Handler.Abstract {
         if (log.isDebugEnabled()) {
             String query = routed.request().query().without("token").encoded();
             // For ACL endpoints, log the route's path instead of the request path, because legacy
-            // clients put the token secret in the request path.
-            boolean isAcl = routed.request().path().startsWith("/v1/acl/");
+            // clients put the token secret in the request path. A cloud auto-join entry may contain
+            // a secret too.
+            boolean mayHaveSecret =
+                    routed.request().path().matches("(?s)/v1/(acl/|agent/join/.*=).*");
             Request.addCompletionListener(
                     request,
                     failure ->
                             log.debug(
                                     "request finished: method={} url={}{} from={}:{} latency={}",
                                     request.getMethod(),
-                                    isAcl ? routed.route().path() : routed.request().path(),
+                                    mayHaveSecret ? routed.route().path() : routed.request().path(),
                                     query.isEmpty() ? "" : "?" + query,
                                     Request.getRemoteAddr(request),
                                     Request.getRemotePort(request),

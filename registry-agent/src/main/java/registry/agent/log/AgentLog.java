@@ -72,6 +72,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     private static final String JETTY = "org.eclipse.jetty";
     private static final String RAFT = "com.alipay.sofa.jraft";
     private static final String GOSSIP = "org.jgroups";
+    private static final String AWS_SDK = "software.amazon.awssdk";
 
     /**
      * The logger for metrics dumps. Its output appears regardless of the configured log level,
@@ -205,6 +206,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
             context.getLogger(noisyLogger)
                     .setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
         }
+        // The signer's debug output contains the session token.
+        context.getLogger(AWS_SDK).setLevel(Level.OFF);
         // Derive Jetty's level from the configured level, even if a log stream requests a more
         // verbose one. Otherwise sending a line to the stream would make Jetty log another line, in
         // an endless loop.

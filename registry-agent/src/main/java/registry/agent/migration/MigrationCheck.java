@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
@@ -54,6 +55,8 @@ public final class MigrationCheck {
         }
         new TlsCheck(config, warnings, rejected).run();
         checkClusterFormation(config);
+        config.gossip().autoJoin().forEach(entry -> checkAutoJoin("retry_join", entry));
+        config.wan().autoJoin().forEach(entry -> checkAutoJoin("retry_join_wan", entry));
         if (config.node().server()) {
             checkFederation(config);
         }
@@ -117,8 +120,25 @@ public final class MigrationCheck {
         }
     }
 
+    private void checkAutoJoin(String key, AutoJoinEntry entry) {
+        if (entry.runsCommand()) {
+            unchecked.add(
+                    "Whether \"%s\" in %s prints addresses: run the command as the agent's user"
+                            .formatted(entry, key));
+            return;
+        }
+        try {
+            entry.lookUp(System.getenv());
+        } catch (IOException e) {
+            rejected.add("%s: failed to look up \"%s\": %s".formatted(key, entry, e.getMessage()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            rejected.add("%s: the lookup of \"%s\" was interrupted".formatted(key, entry));
+        }
+    }
+
     private void checkFederation(AgentConfig config) {
-        boolean joinsWan = !config.wan().servers().isEmpty();
+        boolean joinsWan = config.wan().joinsOthers();
         String oneWayRule =
                 "WAN join is one-way, so this server reaches only the datacenters in its own "
                         + "retry_join_wan. List the servers of every other datacenter that "

@@ -214,6 +214,9 @@ public final class ClusterBinding implements AutoCloseable {
         if (isSettled) {
             selector.markServersAlive(now);
         }
+        if (members.isFirstLookupPending()) {
+            selector.postponeDiscovery(now);
+        }
         List<MembershipView.Peer> all = members.all();
         selector.update(
                 new ClusterSelector.View(

@@ -3,6 +3,7 @@ package registry.agent.rpc;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -17,6 +18,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.agent.autojoin.AutoJoinPoller;
 import registry.agent.config.AgentConfig;
 import registry.api.ApiException;
 import registry.api.Member;
@@ -63,9 +65,19 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     private final Keyring keys;
     private final Transport transport;
 
-    private final Map<String, PeerDialer> discoveryDialers = new ConcurrentHashMap<>();
+    private final List<AutoJoinPoller> autoJoin;
 
-    /** The names that fail to resolve, and the addresses that were silent for a whole interval. */
+    /** An entry of {@code retry_join_wan} with its RPC addresses, of which there may be none. */
+    private record Entry(String name, Set<String> addresses, long maxReconnectDelayMillis) {}
+
+    private record Discovery(PeerDialer dialer, long startNanos) {}
+
+    /** The entries, except those whose first lookup is pending. */
+    private volatile List<Entry> entries = List.of();
+
+    private final Map<String, Discovery> discoveryDialers = new ConcurrentHashMap<>();
+
+    /** The names of the entries of which no address has responded for a whole interval. */
     private volatile SortedSet<String> unresponsive = new TreeSet<>();
 
     private volatile Runnable warningListener = () -> {};
@@ -87,11 +99,22 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         this.tls = tls;
         this.keys = keys;
         this.transport = transport("");
+        autoJoin =
+                config.wan().autoJoin().stream()
+                        .map(entry ->
+                                new AutoJoinPoller(
+                                        entry,
+                                        config.wan().interval(),
+                                        () -> false,
+                                        resolver::wake,
+                                        Clock.SYSTEM))
+                        .toList();
     }
 
     /** Starts discovery in the background. */
     public void start() {
         resolver.start();
+        autoJoin.forEach(AutoJoinPoller::start);
     }
 
     /**
@@ -113,26 +136,36 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      * the addresses that have no responsive connection.
      */
     private Duration resolveAll() {
+        List<Entry> current = new ArrayList<>();
+        for (String name : config.wan().servers()) {
+            current.add(new Entry(name, resolve(name), MAX_RECONNECT_DELAY_MILLIS));
+        }
+        boolean complete = current.stream().noneMatch(entry -> entry.addresses().isEmpty());
+        for (AutoJoinPoller poller : autoJoin) {
+            if (!poller.isFirstLookupPending()) {
+                Set<String> addresses = new HashSet<>();
+                poller.addresses().forEach(address -> addresses.addAll(resolve(address)));
+                // A tag often covers client agents too, which never respond.
+                long delayMillis =
+                        Math.max(MAX_RECONNECT_DELAY_MILLIS, config.wan().interval().toMillis());
+                current.add(new Entry(poller.name(), addresses, delayMillis));
+            }
+        }
         Set<String> resolved = new HashSet<>();
         SortedSet<String> failed = new TreeSet<>();
-        for (String name : config.wan().servers()) {
-            if (!resolve(name, resolved)) {
-                failed.add(name);
+        for (Entry entry : current) {
+            resolved.addAll(entry.addresses());
+            if (entry.addresses().stream().allMatch(this::isSilent)) {
+                failed.add(entry.name());
             }
-        }
-        boolean complete = failed.isEmpty();
-        for (String address : resolved) {
-            String datacenter = datacenterByAddress.get(address);
-            if (datacenter == null
-                    || clients.values().stream()
-                            .noneMatch(servers -> servers.isResponsive(address))) {
-                if (discoveryDialers.containsKey(address)
-                        && !config.node().datacenter().equals(datacenter)) {
-                    failed.add(address);
+            for (String address : entry.addresses()) {
+                if (!isConnected(address)) {
+                    discoveryDialers.computeIfAbsent(
+                            address, _ -> startDiscovery(address, entry.maxReconnectDelayMillis()));
                 }
-                discoveryDialers.computeIfAbsent(address, this::startDiscovery);
             }
         }
+        entries = current;
         if (!failed.equals(unresponsive)) {
             unresponsive = failed;
             warningListener.run();
@@ -146,8 +179,23 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         return config.wan().interval();
     }
 
-    /** Adds the RPC addresses of a name to the set. Returns false if DNS resolution fails. */
-    private boolean resolve(String name, Set<String> resolved) {
+    private boolean isConnected(String address) {
+        return datacenterByAddress.containsKey(address)
+                && clients.values().stream().anyMatch(servers -> servers.isResponsive(address));
+    }
+
+    private boolean isSilent(String address) {
+        Discovery discovery = discoveryDialers.get(address);
+        return discovery != null
+                && Clock.PLATFORM.nanos() - discovery.startNanos()
+                        >= config.wan().interval().toNanos()
+                && !isConnected(address)
+                && !config.node().datacenter().equals(datacenterByAddress.get(address));
+    }
+
+    /** Returns the RPC addresses of a name, or an empty set if DNS resolution fails. */
+    private Set<String> resolve(String name) {
+        Set<String> resolved = new HashSet<>();
         int port = config.ports().server();
         try {
             HostPort hostPort = HostPort.parse(name, port);
@@ -159,17 +207,16 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                         IpAddresses.withPort(
                                 IpAddresses.shortest(ip), isGossipPort ? port : hostPort.port()));
             }
-            return true;
         } catch (IOException e) {
             log.warn(
                     "failed to resolve retry_join_wan address: name={} error={}",
                     name,
                     e.getMessage());
-            return false;
         }
+        return resolved;
     }
 
-    private PeerDialer startDiscovery(String address) {
+    private Discovery startDiscovery(String address, long maxReconnectDelayMillis) {
         Protocol protocol =
                 RpcProtocols.wanClient(
                         config.node().datacenter(),
@@ -178,8 +225,13 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                                 onDiscovered(address, connection.peer());
                             }
                         });
-        return transport.dial(
-                "", protocol, () -> IpAddresses.socketAddress(address), MAX_RECONNECT_DELAY_MILLIS);
+        PeerDialer dialer =
+                transport.dial(
+                        "",
+                        protocol,
+                        () -> IpAddresses.socketAddress(address),
+                        maxReconnectDelayMillis);
+        return new Discovery(dialer, Clock.PLATFORM.nanos());
     }
 
     private void onDiscovered(String address, String datacenter) {
@@ -231,8 +283,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         // finish, so it still finds and closes the dialer.
         discoveryDialers.computeIfPresent(
                 address,
-                (key, dialer) -> {
-                    dialer.close();
+                (key, discovery) -> {
+                    discovery.dialer().close();
                     return null;
                 });
     }
@@ -255,15 +307,17 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      * Returns the error to report for an unknown datacenter while discovery is incomplete. Returns
      * null once discovery is complete.
      *
-     * <p>Discovery is complete when every {@code retry_join_wan} address has reported its
-     * datacenter. It also counts as complete if the discovery timeout has passed and at least one
-     * remote datacenter is known.
+     * <p>Discovery is complete when every {@code retry_join_wan} entry has addresses, and each has
+     * reported its datacenter. It also counts as complete if the discovery timeout has passed and
+     * at least one remote datacenter is known.
      */
     @Override
     public @Nullable ApiException discoveryError() {
         boolean isStarting = Clock.PLATFORM.nanos() - startNanos < DISCOVERY_TIMEOUT_NANOS;
+        long resolvedCount = entries.stream().filter(entry -> !entry.addresses().isEmpty()).count();
         boolean isComplete =
-                !datacenterByAddress.isEmpty()
+                resolvedCount == config.wan().servers().size() + autoJoin.size()
+                        && !datacenterByAddress.isEmpty()
                         && datacenterByAddress.keySet().containsAll(discoveryDialers.keySet());
         return isComplete || (!isStarting && !clients.isEmpty())
                 ? null
@@ -275,10 +329,16 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     /**
      * Returns why a handshake with a {@code retry_join_wan} server was rejected by either side, or
-     * empty if none was rejected. Only servers that are still being discovered are considered.
+     * empty if none was rejected. Only servers that are still being discovered are considered, and
+     * only if their entry has no connected server.
      */
     private Optional<String> rejectionReason() {
-        return transport.rejectionReason(discoveryDialers.keySet());
+        return transport.rejectionReason(
+                entries.stream()
+                        .filter(entry -> entry.addresses().stream().noneMatch(this::isConnected))
+                        .flatMap(entry -> entry.addresses().stream())
+                        .filter(discoveryDialers::containsKey)
+                        .collect(Collectors.toSet()));
     }
 
     /** Returns why some entries of {@code retry_join_wan} do not work, or empty if all work. */
@@ -293,7 +353,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                                 : Optional.of(format.formatted(String.join(", ", failed))));
     }
 
-    /** Sets the listener for changes of the unresponsive addresses. It must not block. */
+    /** Sets the listener for changes of the unresponsive entries. It must not block. */
     public void onWarningChange(Runnable listener) {
         warningListener = listener;
     }
@@ -318,6 +378,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     @Override
     public void close() {
+        autoJoin.forEach(AutoJoinPoller::close);
         resolver.close();
         transport.close();
         clients.values().forEach(RemoteDatacenterClient::close);

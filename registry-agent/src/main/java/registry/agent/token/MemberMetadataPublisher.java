@@ -53,6 +53,11 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     @Override
+    public boolean isFirstLookupPending() {
+        return members.isFirstLookupPending();
+    }
+
+    @Override
     public void onChange(Runnable listener) {
         members.onChange(listener);
     }

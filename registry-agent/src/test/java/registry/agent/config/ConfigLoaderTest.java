@@ -744,7 +744,7 @@ class ConfigLoaderTest {
                 "{\"auto_config\": {\"authorization\": {\"enabled\": true}}} | auto_config.authorization has no effect: automatic configuration of client agents by the servers is not supported",
                 "{\"server_rejoin_age_max\": \"8760h\"} | server_rejoin_age_max has no effect: a server can rejoin after any amount of downtime",
                 "{\"atlas_join\": true, \"atlas_token\": \"x\"} | atlas_join, atlas_token have no effect: the Atlas service no longer exists",
-                "{\"retry_join_ec2\": {\"tag_key\": \"a\"}} | retry_join_ec2 has no effect: cloud auto-join is not supported; list the servers in retry_join",
+                "{\"retry_join_ec2\": {\"tag_key\": \"a\"}} | retry_join_ec2 has no effect: use a provider=aws entry in retry_join",
                 "{\"snapshot_agent\": {\"login\": {\"auth_method\": \"a\"}}} | snapshot_agent.login has no effect: the servers save scheduled snapshots without a separate snapshot agent",
                 "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {}}}} | service.connect has no effect: there is no service mesh",
                 "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {\"port\": 1}}}} | service.connect has no effect: there is no service mesh"
@@ -1116,21 +1116,24 @@ class ConfigLoaderTest {
         assertThat(config.gossip().retryJoin()).containsExactly("10.0.0.1", "10.9.0.1");
     }
 
-    /**
-     * Cloud auto-join is common on AWS, GCE and Azure. The entry can contain a secret key, which
-     * must not be logged.
-     */
     @Test
-    void ignoresCloudAutoJoinWithoutLoggingSecret() throws ConfigException {
+    void separatesCloudAutoJoinEntriesAndSkipsUnusableOnes() throws ConfigException {
         sources.file(
                 "a.json",
                 """
-                {"retry_join": ["provider=aws region=eu-west-1 tag_key=a secret_access_key=hush", "10.0.0.2"]}
+                {"retry_join": ["provider=aws tag_key=a secret_access_key=hush", "10.0.0.2",
+                                "provider=azure secret_access_key=hush", "exec=list provider=x {{.IP}}"],
+                 "start_join": ["exec=list"]}
                 """);
-        assertThat(sources.config().gossip().retryJoin()).containsExactly("10.0.0.2");
+        AgentConfig.Gossip gossip = sources.config().gossip();
+        assertThat(gossip.retryJoin()).containsExactly("10.0.0.2");
+        assertThat(gossip.startJoin()).isEmpty();
+        assertThat(gossip.autoJoin()).hasToString("[provider=aws tag_key=a, exec=list]");
         assertThat(sources.warnings())
                 .containsExactly(
-                        "retry_join: cloud auto-join (\"provider=aws\") is not supported: list the servers by IP address or DNS name");
+                        "start_join[0]: cloud auto-join entry is skipped: move provider= and exec= entries to retry_join",
+                        "retry_join[2]: cloud auto-join entry is skipped: found provider \"azure\", expected aws or gce. "
+                                + "Correct the entry, or use exec= with a command that prints the addresses");
     }
 
     @ParameterizedTest

@@ -35,6 +35,7 @@ class ConfigSecretsTest {
                 "encrypt = \"SECRET\" acl { enabled = true }",
                 "acl { tokens { agent = \"SECRET\" default = \"SECRET\" } }",
                 "retry_join = [\"provider=aws secret_access_key=SECRET\"]",
+                "retry_join_wan = [\"provider=aws tag_key=a secret_access_key=SECRET\", \"exec=list SECRET\"]",
                 "service { name = \"a\" token = \"SECRET\" check { ttl = \"1s\" } }",
                 "check { name = \"a\" interval = \"9s\" args = [\"probe\", \"SECRET\"] }",
                 "check { name = \"a\" interval = \"9s\" http = \"http://u:SECRET@a\" header { Key = [\"SECRET\"] } }",

@@ -280,6 +280,26 @@ class WanDirectoryTest {
         await().until(() -> datacenters.warning().isEmpty());
     }
 
+    @Test
+    void entryIsProblemOnlyIfNoneOfItsAddressesResponds() throws Exception {
+        var remote = new Site("dc2", reservePort(), Datacenters.NONE);
+        String settings =
+                """
+                "retry_interval_wan": "1s", "retry_join_wan": [
+                  "exec=sleep 600", "exec=false", "exec=echo %s 127.0.0.1:%d", "exec=printf 127.0.0.1:%<d"]
+                """
+                        .formatted(remote.address(), reservePort());
+        var datacenters = closeLater(new WanDirectory(config(settings), null, keys));
+        datacenters.start();
+        await().until(() ->
+                datacenters.warning().orElse("").contains("from exec=false, exec=printf"));
+        await().until(() -> datacenters.names().contains("dc2"));
+        assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
+
+        remote.close();
+        await().until(() -> datacenters.warning().orElse("").contains("from exec=echo, "));
+    }
+
     private Site addVoter(List<Site> voters) throws IOException {
         voters.add(new Site("dc2", reservePort(), Datacenters.NONE));
         voters.forEach(each ->

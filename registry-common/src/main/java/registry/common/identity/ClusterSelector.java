@@ -101,6 +101,11 @@ public final class ClusterSelector {
         lastResponseNanos = now;
     }
 
+    /** Restarts the {@link #DISCOVERY_TIMEOUT}, because some join addresses are not known yet. */
+    public void postponeDiscovery(long now) {
+        joinAddressesSinceNanos = now;
+    }
+
     /** Returns whether gossip shows live servers of this agent's cluster, and of no other. */
     public boolean isSettled(List<MembershipView.Peer> members) {
         return members.stream()

@@ -146,6 +146,11 @@ public interface MembershipView {
         return false;
     }
 
+    /** Returns whether a cloud auto-join entry is still being looked up for the first time. */
+    default boolean isFirstLookupPending() {
+        return false;
+    }
+
     /**
      * Registers a listener that is called whenever a member changes. The listener must not block.
      */

@@ -167,4 +167,15 @@ class ClusterSelectorTest {
         restart();
         assertThat(run(600, successor)).isEqualTo("old");
     }
+
+    @Test
+    void changedJoinAddressesMoveAgentOnlyFiveSecondsAfterItsFirstLookup() {
+        joinAddresses = List.of("other.test", "exec=list");
+        joinTargets = Set.of("x1");
+        restart();
+        run(4, own, other);
+        selector.postponeDiscovery(TimeUnit.SECONDS.toNanos(seconds));
+        assertThat(run(4, own, other)).isEmpty();
+        assertThat(run(1, own, other)).isEqualTo("other");
+    }
 }

@@ -274,7 +274,7 @@ final class ClusterDriver implements AutoCloseable {
 
     private ClusterView observe(boolean canChange) {
         long now = CLOCK.nanos();
-        if (members.isJoining()) {
+        if (members.isJoining() || members.isFirstLookupPending()) {
             gossipStartNanos = now;
         }
         JraftNode node = raft;

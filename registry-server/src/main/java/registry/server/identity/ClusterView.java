@@ -73,7 +73,7 @@ record ClusterView(
      *
      * @param hasSeeds whether there are join addresses or remembered gossip members
      * @param joinTargets see {@link MembershipView#joinTargets}
-     * @param elapsed the time since gossip started
+     * @param elapsed the time since gossip started and the first cloud auto-join lookups ended
      * @param isFinished whether the server has heard enough to vote. A server that starts without
      *     history begins with true, because no recovery can have replaced its data.
      */

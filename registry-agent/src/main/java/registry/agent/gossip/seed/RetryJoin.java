@@ -19,9 +19,11 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.agent.autojoin.AutoJoinPoller;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.agent.gossip.protocol.Seed;
@@ -47,6 +49,7 @@ public final class RetryJoin {
     private final Resolver resolver;
     private final int port;
     private final List<String> configured;
+    private final List<AutoJoinPoller> autoJoin;
 
     @GuardedBy("this")
     private final Set<String> names;
@@ -87,6 +90,7 @@ public final class RetryJoin {
      *
      * @param resolver the DNS resolver, which is {@link InetAddress#getAllByName} except in tests
      * @param names the join addresses, as {@code host}, {@code host:port} or {@code [v6]:port}
+     * @param autoJoin the cloud auto-join entries, which the caller starts and closes
      * @param port the port for addresses that do not specify one
      * @param file the member file, or null to store nothing
      * @param isSelf a predicate that is true for this node's own addresses, which are not used as
@@ -95,17 +99,19 @@ public final class RetryJoin {
     public RetryJoin(
             Resolver resolver,
             List<String> names,
+            List<AutoJoinPoller> autoJoin,
             int port,
             @Nullable Path file,
             Predicate<InetSocketAddress> isSelf) {
         this.resolver = resolver;
-        this.configured = List.copyOf(names);
+        this.autoJoin = autoJoin;
+        this.configured = withAutoJoinNames(names);
         this.port = port;
         this.file = file;
         this.isSelf = isSelf;
         MemberFile saved = read(file);
         var all = new LinkedHashSet<>(names);
-        if (all.equals(Set.copyOf(saved.configured()))) {
+        if (Set.copyOf(configured).equals(Set.copyOf(saved.configured()))) {
             all.addAll(saved.joined());
         }
         this.names = all;
@@ -183,9 +189,17 @@ public final class RetryJoin {
         }
     }
 
-    /** Returns the join addresses. */
-    public synchronized List<String> names() {
+    /** Returns the join addresses, including the names of the cloud auto-join entries. */
+    public List<String> names() {
+        return withAutoJoinNames(hosts());
+    }
+
+    private synchronized List<String> hosts() {
         return List.copyOf(names);
+    }
+
+    private List<String> withAutoJoinNames(List<String> hosts) {
+        return Stream.concat(hosts.stream(), autoJoin.stream().map(AutoJoinPoller::name)).toList();
     }
 
     /**
@@ -203,14 +217,13 @@ public final class RetryJoin {
 
     private Set<InetSocketAddress> resolveAll() {
         Set<InetSocketAddress> resolved = new LinkedHashSet<>();
-        for (String name : names()) {
+        List<String> hosts = new ArrayList<>(hosts());
+        autoJoin.forEach(entry -> hosts.addAll(entry.addresses()));
+        for (String name : hosts) {
             try {
                 resolved.addAll(resolve(name));
             } catch (UnknownHostException e) {
-                // Cloud auto-join parameters may contain credentials, so they are not logged.
-                log.warn(
-                        "failed to resolve join address: name={}",
-                        name.contains("=") ? "(cloud auto-join parameters hidden)" : name);
+                log.warn("failed to resolve join address: name={}", name);
             }
         }
         return resolved;

@@ -224,6 +224,10 @@ record AgentRoutes(
                                     + "datacenters in retry_join_wan"
                             : "Must be a server to join WAN cluster");
         }
+        if (address.contains("=")) {
+            throw ApiException.rejected(
+                    "Cloud auto-join entries cannot be joined at runtime; add the entry to retry_join");
+        }
         membership.join(List.of(address));
         return ApiResponse.empty(200);
     }

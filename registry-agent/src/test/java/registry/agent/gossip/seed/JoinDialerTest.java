@@ -30,7 +30,7 @@ class JoinDialerTest {
                     return Stream.of(ips).map(InetAddress::ofLiteral).toArray(InetAddress[]::new);
                 };
         return new JoinDialer(
-                new RetryJoin(resolver, List.of(), port, null, _ -> false),
+                new RetryJoin(resolver, List.of(), List.of(), port, null, _ -> false),
                 new GossipSockets(Keyring.off()));
     }
 

@@ -7,13 +7,17 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.agent.autojoin.AutoJoinEntry;
+import registry.agent.autojoin.AutoJoinPoller;
 import registry.agent.gossip.member.TestRecords;
 import registry.agent.gossip.protocol.Seed;
+import registry.common.task.VirtualClock;
 
 class RetryJoinTest {
     private static final InetSocketAddress SELF = address("10.0.0.1", 8301);
@@ -46,6 +50,7 @@ class RetryJoinTest {
         return new RetryJoin(
                 this::resolve,
                 List.of(joinAddresses),
+                List.of(),
                 8301,
                 directory.resolve("m.json"),
                 SELF::equals);
@@ -142,5 +147,47 @@ class RetryJoinTest {
         names.put("n", List.of("10.0.0.9"));
         Files.writeString(directory.resolve("m.json"), "{");
         assertThat(addresses(seeds("n"))).containsExactly(address("10.0.0.9", 8301));
+    }
+
+    private RetryJoin withEntry(String entry) {
+        var clock = new VirtualClock();
+        var poller =
+                new AutoJoinPoller(
+                        AutoJoinEntry.parse(entry), Duration.ZERO, () -> false, () -> {}, clock);
+        poller.start();
+        clock.advance(Duration.ZERO);
+        names.put("10.0.0.2", List.of("10.0.0.2"));
+        return new RetryJoin(
+                this::resolve,
+                List.of(),
+                List.of(poller),
+                8301,
+                directory.resolve("m.json"),
+                SELF::equals);
+    }
+
+    @Test
+    void newResultsOfAutoJoinEntryAreNoChangeOfJoinAddresses() {
+        RetryJoin first = withEntry("exec=echo 10.0.0.2");
+        assertThat(first.hasOthers()).isTrue();
+        assertThat(addresses(first)).containsExactly(address("10.0.0.2", 8301));
+        first.add("joined.test");
+        first.tryWrite();
+
+        assertThat(withEntry("exec=echo 10.0.0.3").names())
+                .containsExactly("joined.test", "exec=echo");
+        assertThat(withEntry("exec=false").names()).containsExactly("exec=false");
+    }
+
+    @Test
+    void runsNoCommandFromMemberFile() {
+        String entry = "exec=touch " + directory.resolve("ran");
+        RetryJoin first = seeds();
+        first.add(entry);
+        first.tryWrite();
+
+        assertThat(seeds().names()).containsExactly(entry);
+        assertThat(addresses(seeds())).isEmpty();
+        assertThat(directory.resolve("ran")).doesNotExist();
     }
 }

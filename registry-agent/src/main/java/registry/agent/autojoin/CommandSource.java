@@ -1,0 +1,64 @@
+package registry.agent.autojoin;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import registry.agent.check.OutputTail;
+import registry.agent.check.ScriptCheck;
+
+/**
+ * The command of an {@code exec=} entry. As in go-netaddrs, the command line and the output are
+ * split at whitespace, no shell is involved, and an address may be printed in double quotes.
+ */
+final class CommandSource implements AddressSource {
+    private static final int MAX_OUTPUT_BYTES = 256 << 10;
+    private static final Pattern FIELD = Pattern.compile("\\S+");
+
+    private final List<String> command;
+
+    CommandSource(String commandLine) {
+        command = fields(commandLine);
+        // A leading NAME=VALUE would be logged as the executable.
+        if (command.isEmpty() || command.getFirst().contains("=")) {
+            throw new IllegalArgumentException("expected an executable after exec=");
+        }
+    }
+
+    String executable() {
+        return command.getFirst();
+    }
+
+    @Override
+    public List<String> find(Map<String, String> environment)
+            throws IOException, InterruptedException {
+        Process process = ScriptCheck.inNewGroup(command).start();
+        var output = new OutputTail(MAX_OUTPUT_BYTES);
+        var errors = new OutputTail(LookupErrors.MAX_REASON_LENGTH);
+        try {
+            Thread errorReader = errors.read(process.getErrorStream());
+            output.read(process.getInputStream()).join();
+            errorReader.join();
+            process.waitFor();
+        } catch (InterruptedException e) {
+            ScriptCheck.killGroup(process);
+            throw e;
+        }
+        if (process.exitValue() != 0) {
+            String reason = LookupErrors.redact(errors.text(), command.subList(1, command.size()));
+            throw new IOException(
+                    "exit status " + process.exitValue() + (reason.isEmpty() ? "" : ": " + reason));
+        }
+        if (output.total() > MAX_OUTPUT_BYTES) {
+            throw new IOException("output exceeds " + MAX_OUTPUT_BYTES + " bytes");
+        }
+        return fields(output.text()).stream()
+                .map(field -> field.replaceFirst("^\"(.*)\"$", "$1"))
+                .toList();
+    }
+
+    private static List<String> fields(String text) {
+        return FIELD.matcher(text).results().map(MatchResult::group).toList();
+    }
+}
