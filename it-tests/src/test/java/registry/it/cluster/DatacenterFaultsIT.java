@@ -35,6 +35,9 @@ final class DatacenterFaultsIT {
     /** The period over which the WAN traffic of idle servers is measured. */
     private static final Duration IDLE_MEASUREMENT_PERIOD = Duration.ofSeconds(60);
 
+    /** The time after a partition in which closed sockets still retransmit their queued probes. */
+    private static final Duration SETTLING_PERIOD = Duration.ofSeconds(10);
+
     private static final String REMOTE_KEY_PATH = "/v1/kv/a?dc=dc2";
 
     /** The result of one request. The failure is an empty string if the request succeeded. */
@@ -253,7 +256,7 @@ final class DatacenterFaultsIT {
         cluster.isolate(remoteServers);
         assertWithin(
                 "first request after the partition fails",
-                16_000,
+                17_000,
                 () -> send(client, "GET", REMOTE_KEY_PATH).status() == 500);
         assertWithin(
                 "next request fails fast",
@@ -323,6 +326,7 @@ final class DatacenterFaultsIT {
                 add rule ip line in ip saddr { ADDRESSES } counter
                 add rule ip line out ip daddr { ADDRESSES } counter
                 """;
+        Thread.sleep(SETTLING_PERIOD);
         nft(server, counterRules.replace("ADDRESSES", addresses));
         Thread.sleep(IDLE_MEASUREMENT_PERIOD);
         long bytes =

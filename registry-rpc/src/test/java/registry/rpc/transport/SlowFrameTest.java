@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.rpc.RpcProtocols;
 
-/** Tests which partial frames restart the read timeout. The tests take the place of the timer. */
+/** Tests which partial frames restart the read timeout. The tests replace the timer. */
 class SlowFrameTest {
     private static final long READ_TIMEOUT_NANOS = SECONDS.toNanos(5);
     private static final byte REQUEST = 2;
