@@ -2,12 +2,16 @@ package registry.it;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,24 +64,35 @@ final class NativeExecutableIT {
                 AgentProcess.agent()
                         .environment(
                                 "REGISTRY_JAVA_OPTS", "-Djdk.virtualThreadScheduler.parallelism=2")
-                        .with("limits", Map.of("http_max_conns_per_client", 10_000))
                         .start()) {
-            for (int round = 0; round < 20; round++) {
+            for (int round = 0; round < 50; round++) {
                 var watchers = new ArrayList<Socket>();
                 try {
                     for (int i = 0; i < 1_500; i++) {
-                        watchers.add(new Socket("127.0.0.1", agent.httpPort()));
-                        watchers.getLast().getOutputStream().write(watch);
+                        // Each client stays below the limit on its connections.
+                        InetAddress client = InetAddress.ofLiteral("127.0.0." + (100 + i / 100));
+                        watchers.add(new Socket("127.0.0.1", agent.httpPort(), client, 0));
                     }
-                    agent.put("/v1/kv/b", "connected");
+                    // Monitors are contended while the agent is still starting these queries.
+                    for (Socket watcher : watchers) {
+                        watcher.getOutputStream().write(watch);
+                    }
                 } finally {
                     for (Socket watcher : watchers) {
                         watcher.close();
                     }
                 }
+                awaitIdle(agent);
                 assertThat(agent.put("/v1/kv/b", "disconnected")).contains("true");
             }
         }
+    }
+
+    private static void awaitIdle(AgentProcess agent) {
+        var previous = new AtomicReference<Duration>();
+        await("the agent is idle")
+                .pollInterval(Duration.ofMillis(100))
+                .until(() -> agent.stats().cpu(), cpu -> cpu.equals(previous.getAndSet(cpu)));
     }
 
     /** Uses an emulated CPU. Westmere and Nehalem are both x86-64-v2, and neither has AVX. */
