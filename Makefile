@@ -30,7 +30,7 @@ RUNTIME_DIR := target/with-runtime/registry
 RUNTIME_STAMP := $(RUNTIME_DIR)/.complete$(AOT)
 NATIVE_DIR := target/registry-native
 # The tests that `make native-metadata` traces. Together they use every library.
-TRACED := AutoJoinIT,ConformanceIT,ConsulDataIT,DamagedDatabaseIT,HaproxyChangeIT,HostSettingsIT,HttpsIT,RuntimeIT,SnapshotInstallIT
+TRACED := AutoJoinIT\#onlyMigrationCheck*,ConformanceIT,ConsulDataIT,DamagedDatabaseIT,HaproxyChangeIT,HostSettingsIT,HttpsIT,RuntimeIT,SnapshotInstallIT
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
 # DOCS_URL is the address of the documentation site, to which the web UI links by default.
 # Maven prints only compiler warnings and test summaries. See .mvn/maven.config.
@@ -225,7 +225,7 @@ native-test: native test-programs ## run the integration and conformance tests a
 		-Dregistry.excludedGroups=jvm '-Dgroups=native | !(soak | bench)'
 
 native-metadata: graalvm test-programs $(STAMP) ## update the libraries' metadata for the native executable
-	@registry-native/native.sh trace $(STEP) trace $(INTEGRATION) -Dit.test=$(TRACED) -Dregistry.excludedGroups=soak
+	@registry-native/native.sh trace $(STEP) trace $(INTEGRATION) -Dit.test='$(TRACED)' -Dregistry.excludedGroups=soak
 
 install-test-kit: dist ## install the test cluster library for Java applications in the local Maven repository
 	@sh dev/release/test-kit.sh $(MAVEN_ARGS) $(NO_UNIT_TESTS)
