@@ -72,6 +72,8 @@ class MigrationCheckTest {
                     primary_gateways = ["127.0.0.3"] | ''                          | Rejected  | needs the service mesh
                     service { name = "a" connect { sidecar_service {} } } | ''     | Rejected  | service.connect needs the service mesh
                     service { name = "a" connect { native = false } }     | ''     | Supported | service.name
+                    service { name = "a" port = 1 kind = "mesh-gateway" } | ''     | Rejected  | service.kind needs the service mesh
+                    service { name = "a" port = 1 kind = "" }             | ''     | Supported | service.kind
                     """)
     void reportsSettingInItsSection(String hcl, String flags, String section, String text)
             throws IOException {

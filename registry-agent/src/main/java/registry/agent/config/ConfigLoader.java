@@ -38,7 +38,7 @@ public final class ConfigLoader {
 
     /** The keys which show that the service mesh is in use, and not merely enabled. */
     private static final Set<String> MESH_KEYS =
-            Set.of("service.connect", "service.proxy", "primary_gateways");
+            Set.of("service.connect", "service.kind", "service.proxy", "primary_gateways");
 
     private static final String DEV_DEFAULTS =
             """
@@ -409,15 +409,15 @@ public final class ConfigLoader {
                             "failed to parse %s: %s: %s; remove this setting to start the agent"
                                     .formatted(
                                             finding.source(), finding.path(), setting.reason())));
+        } else if (isReporting && finding.isActive() && MESH_KEYS.contains(setting.path())) {
+            errors.add(
+                    ("%s: %s needs the service mesh, which registry does not have. Move "
+                                    + "this traffic off the mesh, and remove the setting")
+                            .formatted(finding.source(), finding.path()));
         } else if (!setting.isIgnored()) {
             supportedKeys.add(finding.source() + ": " + finding.path());
         } else if (finding.isActive()) {
-            if (isReporting && MESH_KEYS.contains(setting.path())) {
-                errors.add(
-                        ("%s: %s needs the service mesh, which registry does not have. Move "
-                                        + "this traffic off the mesh, and remove the setting")
-                                .formatted(finding.source(), finding.path()));
-            } else if (isReporting && setting.effect() == Effect.IGNORED) {
+            if (isReporting && setting.effect() == Effect.IGNORED) {
                 ignoredKeys.add(finding.path());
             } else {
                 ineffective.add(finding);
