@@ -41,7 +41,8 @@ class MigrationTlsCheckTest {
                     client | wildcard | ''                          | 0 | covers server.dc1.consul
                     client | wildcard | datacenter="dc2"            | 0 | PASSED:
                     client | netscape | ''                          | 1 | netscape.pem: servers with verify_incoming reject
-                    client | netscape | verify_outgoing=false       | 0 | PASSED:
+                    client | netscape | verify_outgoing=false       | 0 | connects to servers without TLS
+                    client | netscape | verify_outgoing=false ca_file="" | 0 | PASSED:
                     client | web      | ''                          | 0 | servers with verify_incoming reject
                     client | web      | verify_incoming=true        | 1 | TLS client authentication
                     client | foreign  | ''                          | 1 | does not lead to a CA in
@@ -49,6 +50,7 @@ class MigrationTlsCheckTest {
                     client | absent   | ports{https=8501}           | 1 | absent.pem
                     server | wildcard | verify_server_hostname=true | 0 | PASSED:
                     server | netscape | ''                          | 0 | PASSED:
+                    server | wildcard | verify_outgoing=false       | 0 | connects to servers without TLS
                     server | client   | ''                          | 1 | TLS server authentication
                     server | foreign  | ''                          | 1 | does not lead to a CA in
                     server | expired  | ''                          | 1 | has expired

@@ -32,6 +32,12 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
             load(rpc.files(), rpc.cipherSuites())
                     .ifPresent(config.node().server() ? this::checkServer : this::checkClient);
         }
+        if (rpc.ca() != null && !rpc.verifyOutgoing()) {
+            warnings.add(
+                    "verify_outgoing is not set, so this agent connects to servers without TLS, and "
+                            + "servers with verify_incoming reject it. Older Consul versions need only "
+                            + "a CA to use TLS. If the servers have certificates, set verify_outgoing");
+        }
     }
 
     private Optional<TlsFiles.Loaded> load(TlsFiles files, List<String> cipherSuites) {
