@@ -211,6 +211,18 @@ class MainTest {
         assertThat(result.out()).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "agent -retry-join provider=aws secret_access_key=pw4711",
+        "agent -retry-join-wan=exec=list pw4711",
+        "agent extra -retry-join exec=list pw4711"
+    })
+    void hidesExtraArgumentsThatMayBelongToAutoJoinEntry(String words) {
+        var result = line.run(words.split(" "));
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.err()).contains("entry in quotes").doesNotContain("4711");
+    }
+
     @Test
     void suggestsDevModeAndSetupOnlyIfAgentHasNoArguments() {
         var bare = line.run("agent");

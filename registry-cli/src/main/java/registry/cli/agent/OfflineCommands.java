@@ -45,8 +45,7 @@ public final class OfflineCommands {
     public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
         if (!flags.arguments().isEmpty()) {
             throw new CommandException(
-                    "==> Unexpected extra arguments: [%s]"
-                            .formatted(String.join(" ", flags.arguments())));
+                    "==> Unexpected extra arguments: " + describeExtraArguments(flags));
         }
         try {
             int code = Agent.run(sources(flags));
@@ -59,6 +58,18 @@ public final class OfflineCommands {
             String advice = flags.given().isEmpty() ? "\n" + GETTING_STARTED : "";
             throw new CommandException("==> " + e.getMessage() + advice);
         }
+    }
+
+    private static String describeExtraArguments(Flags flags) {
+        // The shell splits an unquoted entry, and flag parsing stops at the first extra argument.
+        boolean hasAutoJoinEntry =
+                Stream.concat(
+                                flags.given().values().stream().flatMap(List::stream),
+                                flags.arguments().stream())
+                        .anyMatch(word -> word.contains("provider=") || word.contains("exec="));
+        return hasAutoJoinEntry
+                ? "hidden, because they may contain credentials. Put each cloud auto-join entry in quotes."
+                : "[" + String.join(" ", flags.arguments()) + "]";
     }
 
     public static ConfigSources sources(Flags flags) {
