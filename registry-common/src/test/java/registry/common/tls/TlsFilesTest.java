@@ -76,6 +76,8 @@ class TlsFilesTest {
 
         openSsl.concatenate("cas/a/b/root.pem", "root");
         assertAuthorityIsRoot(files);
+        var system = new TlsFiles(new TlsFile(TlsFiles.SYSTEM_CAS, link), null, null);
+        assertThatThrownBy(system::paths).hasMessageContaining("the directory contains no");
 
         Files.writeString(
                 cas.resolve("a/bad.pem"),
