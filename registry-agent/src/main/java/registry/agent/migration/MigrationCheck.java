@@ -130,7 +130,9 @@ public final class MigrationCheck {
         try {
             entry.lookUp(System.getenv());
         } catch (IOException e) {
-            rejected.add("%s: failed to look up \"%s\": %s".formatted(key, entry, e.getMessage()));
+            rejected.add(
+                    "%s: failed to look up \"%s\": %s. Check the entry and its permissions, and run this check with the agent's environment"
+                            .formatted(key, entry, e.getMessage()));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             rejected.add("%s: the lookup of \"%s\" was interrupted".formatted(key, entry));
