@@ -47,6 +47,7 @@ class BackgroundWorkTest {
                     "DiskIo",
                     "AsyncLogStream",
                     "ExpensiveWork",
+                    "GceSource",
                     "TcpDialer",
                     "SystemResolver",
                     // Listeners and timers that must run while all carrier threads are busy
@@ -61,6 +62,8 @@ class BackgroundWorkTest {
                     // The output of commands, which may be endless
                     "DockerCheck",
                     "OutputTail",
+                    // A lookup that may hang, and that its caller abandons after a timeout
+                    "AutoJoinEntry",
                     // The threads that JRaft needs
                     "JraftNode",
                     "JraftOptions",
@@ -80,6 +83,7 @@ class BackgroundWorkTest {
                     "ControlApi",
                     "DatacenterFailoverClient",
                     "DnsServer",
+                    "GceSource",
                     "HttpApi",
                     "JraftNode",
                     "RpcServer",
@@ -101,6 +105,7 @@ class BackgroundWorkTest {
                     "PeerDialer",
                     "RpcProtocols",
                     "ServerStatusPoller",
+                    "TlsSelfTest",
                     "Transport");
 
     /** The classes that read the system clock or select it. Pass a {@link Clock} to a new class. */
@@ -189,6 +194,7 @@ class BackgroundWorkTest {
                     "CertificateExpiryReporter",
                     "ClientTls",
                     "HttpsCertificates",
+                    "TlsCheck",
                     "TlsFiles",
                     "TransportTls",
                     // Timestamps
