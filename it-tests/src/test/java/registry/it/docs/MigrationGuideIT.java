@@ -41,6 +41,7 @@ final class MigrationGuideIT {
     private static final String SERVERS = "3. Switch the servers";
     private static final String CLIENTS = "4. Switch the client agents";
     private static final String VERIFY = "5. Verify the migration";
+    private static final String WAN = "Migrate federated datacenters";
     private static final String NO_SNAPSHOT = "Migrate without a snapshot";
     private static final String ROLL_BACK = "Roll back to Consul";
     private static final String NOT_IMPORTED = "will not be imported";
@@ -56,7 +57,7 @@ final class MigrationGuideIT {
     @Test
     void everyProcedureHasATest() throws IOException {
         assertThat(GuideOperator.blocksByHeading(GUIDE))
-                .containsOnlyKeys(CHECK, SERVERS, CLIENTS, VERIFY, NO_SNAPSHOT, ROLL_BACK);
+                .containsOnlyKeys(CHECK, SERVERS, CLIENTS, VERIFY, WAN, NO_SNAPSHOT, ROLL_BACK);
     }
 
     @Test
@@ -120,6 +121,10 @@ final class MigrationGuideIT {
 
     private void migrateTwice(int servers) throws Exception {
         startConsul(servers);
+        try (var federation = operator.follow(GUIDE, WAN)) {
+            assertThat(federation.run(server, "members -wan"))
+                    .containsPattern("retry_join_wan = \\[(\"127[.\\d]+\"(, )?)+]");
+        }
         changeData();
         migrate();
         changeKeyAndToken();
