@@ -75,6 +75,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     /** The entries, except those whose first lookup is pending. */
     private volatile List<Entry> entries = List.of();
 
+    /** The last addresses of each name. They stay in use while the name does not resolve. */
+    private final Map<String, Set<String>> lastResolved = new ConcurrentHashMap<>();
+
     private final Map<String, Discovery> discoveryDialers = new ConcurrentHashMap<>();
 
     /** The names of the entries of which no address has responded for a whole interval. */
@@ -138,9 +141,12 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     private Duration resolveAll() {
         List<Entry> current = new ArrayList<>();
         for (String name : config.wan().servers()) {
-            current.add(new Entry(name, resolve(name), MAX_RECONNECT_DELAY_MILLIS));
+            Set<String> addresses = resolve(name);
+            current.add(new Entry(name, addresses, MAX_RECONNECT_DELAY_MILLIS));
+            if (!addresses.isEmpty()) {
+                lastResolved.put(name, addresses);
+            }
         }
-        boolean complete = current.stream().noneMatch(entry -> entry.addresses().isEmpty());
         for (AutoJoinPoller poller : autoJoin) {
             if (!poller.isFirstLookupPending()) {
                 Set<String> addresses = new HashSet<>();
@@ -152,6 +158,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             }
         }
         Set<String> resolved = new HashSet<>();
+        lastResolved.values().forEach(resolved::addAll);
         SortedSet<String> failed = new TreeSet<>();
         for (Entry entry : current) {
             resolved.addAll(entry.addresses());
@@ -170,12 +177,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             unresponsive = failed;
             warningListener.run();
         }
-        if (complete) {
-            datacenterByAddress.keySet().retainAll(resolved);
-            discoveryDialers.keySet().stream()
-                    .filter(address -> !resolved.contains(address))
-                    .forEach(this::stopDiscovery);
-        }
+        datacenterByAddress.keySet().retainAll(resolved);
+        discoveryDialers.keySet().stream()
+                .filter(address -> !resolved.contains(address))
+                .forEach(this::stopDiscovery);
         return config.wan().interval();
     }
 

@@ -9,6 +9,8 @@ import static registry.testsupport.Waits.awaitWakeUp;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +24,7 @@ import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -298,6 +301,24 @@ class WanDirectoryTest {
 
         remote.close();
         await().until(() -> datacenters.warning().orElse("").contains("from exec=echo, "));
+    }
+
+    @Test
+    void forgetsReplacedAddressWhileAnotherEntryDoesNotResolve(@TempDir Path directory)
+            throws Exception {
+        Path list = directory.resolve("addresses");
+        Files.writeString(list, new Site("dc2", 0, Datacenters.NONE).address());
+        String settings =
+                """
+                "retry_interval_wan": "1s", "retry_join_wan": ["127.0.0.1:unknown", "exec=cat %s"]
+                """;
+        var datacenters =
+                closeLater(new WanDirectory(config(settings.formatted(list)), null, keys));
+        datacenters.start();
+        await().until(datacenters::names, List.of("dc2")::equals);
+
+        Files.writeString(list, new Site("dc3", 0, Datacenters.NONE).address());
+        await().until(datacenters::names, List.of("dc3")::equals);
     }
 
     private Site addVoter(List<Site> voters) throws IOException {
