@@ -29,6 +29,15 @@ public final class CloudStub implements AutoCloseable {
     private static final int PAGE_SIZE = 2;
     private static final String ZONES = "/compute/v1/projects/shop/zones";
     private static final String ROLES = "/latest/meta-data/iam/security-credentials/";
+    private static final List<String> GCE_FIELDS =
+            List.of(
+                    "items",
+                    "nextPageToken",
+                    "name",
+                    "tags",
+                    "labels",
+                    "networkInterfaces",
+                    "networkIP");
 
     /** An instance whose role is a network tag, and the value of the tag or label "role". */
     public record Instance(String address, String role, String zone) {}
@@ -193,6 +202,7 @@ public final class CloudStub implements AutoCloseable {
         Map<String, String> query =
                 parameters(Objects.toString(exchange.getRequestURI().getRawQuery(), ""));
         String token = query.getOrDefault("pageToken", "0");
+        String fields = query.getOrDefault("fields", "");
         if (path.equals(ZONES)) {
             String pattern =
                     query.getOrDefault("filter", "name eq .*").substring("name eq ".length());
@@ -200,7 +210,7 @@ public final class CloudStub implements AutoCloseable {
                     Stream.of("asia-east1-a", "europe-west1-b", "us-east1-b")
                             .filter(zone -> zone.matches(pattern))
                             .toList();
-            return new Page<>(zones, token).toJson(zone -> "{\"name\": \"" + zone + "\"}");
+            return new Page<>(zones, token).toJson(fields, zone -> "{\"name\": \"" + zone + "\"}");
         }
         List<Instance> inZone =
                 instances.stream()
@@ -213,7 +223,7 @@ public final class CloudStub implements AutoCloseable {
                  "networkInterfaces": [{"networkIP": "%2$s"}, {"networkIP": "192.0.2.2"}]}
                 """;
         return new Page<>(inZone, token)
-                .toJson(instance -> item.formatted(instance.role(), instance.address()));
+                .toJson(fields, instance -> item.formatted(instance.role(), instance.address()));
     }
 
     /** A page whose token is its offset, with a plus sign that the client must encode. */
@@ -231,12 +241,18 @@ public final class CloudStub implements AutoCloseable {
             return next < all.size() ? "+" + next : "";
         }
 
-        Response toJson(Function<T, String> format) {
-            return ok(
-                    all.isEmpty()
-                            ? "{}"
-                            : "{\"items\": [%s], \"nextPageToken\": \"%s\"}"
-                                    .formatted(join(",", format), nextToken()));
+        /** Hides the fields that a request for a partial response does not name. */
+        Response toJson(String fields, Function<T, String> format) {
+            String json =
+                    "{\"items\": [%s], \"nextPageToken\": \"%s\"}"
+                            .formatted(join(",", format), nextToken());
+            List<String> selected = List.of(fields.split("[,/()]"));
+            for (String field : GCE_FIELDS) {
+                if (!fields.isEmpty() && !selected.contains(field)) {
+                    json = json.replace('"' + field + "\":", "\"hidden-" + field + "\":");
+                }
+            }
+            return ok(all.isEmpty() ? "{}" : json);
         }
     }
 

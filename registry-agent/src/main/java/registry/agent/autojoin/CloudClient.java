@@ -33,7 +33,9 @@ import registry.common.tls.ClientTls;
 final class CloudClient implements AutoCloseable {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_STREAMED_BYTES = 64 << 20;
-    private static final int MAX_BUFFERED_BYTES = 1 << 20;
+
+    /** Enough for a page of 500 Compute Engine instances with all possible tags and labels. */
+    private static final int MAX_BUFFERED_BYTES = 8 << 20;
 
     private final HttpClient client;
     private final List<String> secrets;
@@ -137,7 +139,7 @@ final class CloudClient implements AutoCloseable {
                 document = Json.tree(body.readNBytes(MAX_BUFFERED_BYTES));
             } catch (UncheckedIOException e) {
                 // The parser's message may quote a credential.
-                throw new IOException("response is not valid JSON of at most 1 MiB");
+                throw new IOException("response is not valid JSON of at most 8 MiB");
             }
             if (!document.isObject()) {
                 throw new IOException("response is not a JSON object");

@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.CloudStub.SECRET;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.testsupport.CloudStub;
 import registry.testsupport.CloudStub.Instance;
@@ -64,6 +67,27 @@ class CloudProvidersTest {
                     """)
     void findsSelectedInstancesOnAllPages(String entry, String addresses) throws Exception {
         assertThat(String.join(" ", lookUp(entry))).isEqualTo(addresses);
+    }
+
+    /** A page has up to 500 instances, each with up to 64 tags and 64 labels of 63 characters. */
+    @Test
+    void readsLargestPageOfComputeEngine() throws Exception {
+        ObjectNode instance = Json.mapper().createObjectNode();
+        instance.putArray("networkInterfaces").addObject().put("networkIP", "10.0.0.7");
+        for (int i = 0; i < 64; i++) {
+            String word = "a%062d".formatted(i);
+            instance.withArray("/tags/items").add(i == 0 ? "server" : word);
+            instance.withObject("/labels").put(word, word);
+        }
+        ObjectNode page = Json.mapper().createObjectNode();
+        page.putArray("items").addAll(Collections.nCopies(500, instance));
+        String path = "/compute/v1/projects/shop/zones/us-east1-b/instances";
+
+        cloud.overrides.put(path, new Response(200, page.toPrettyString()));
+        assertThat(lookUp("GCE")).containsExactly("10.0.0.1", "10.0.0.7");
+
+        cloud.overrides.put(path, new Response(200, "{" + " ".repeat(8 << 20) + "}"));
+        assertThatThrownBy(() -> lookUp("GCE")).hasMessageContaining("at most 8 MiB");
     }
 
     @Test
