@@ -223,6 +223,18 @@ class MainTest {
         assertThat(result.err()).contains("entry in quotes").doesNotContain("4711");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "join|provider=aws secret_access_key=pw4711",
+        "join|exec=list|pw4711",
+        "setup|-client|-join=provider=aws secret_access_key=pw4711"
+    })
+    void rejectsAutoJoinEntryAsAddressWithoutPrintingIt(String words) {
+        var result = line.run(words.split("\\|"));
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.err()).contains("retry_join").doesNotContain("4711");
+    }
+
     @Test
     void suggestsDevModeAndSetupOnlyIfAgentHasNoArguments() {
         var bare = line.run("agent");

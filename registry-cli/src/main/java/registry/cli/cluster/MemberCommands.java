@@ -142,6 +142,11 @@ public final class MemberCommands {
         if (flags.arguments().isEmpty()) {
             throw CommandException.usageError("At least one address to join must be specified.");
         }
+        // The errors below quote the address, and an auto-join entry may contain credentials.
+        if (flags.arguments().stream().anyMatch(address -> address.matches("\\w+=.*"))) {
+            throw new CommandException(
+                    "Cloud auto-join entries cannot be joined at runtime. Add the entry to retry_join.");
+        }
         int joined = 0;
         for (String address : flags.arguments()) {
             try {

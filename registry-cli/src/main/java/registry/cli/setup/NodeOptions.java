@@ -31,6 +31,11 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
                         .map(String::strip)
                         .toList();
         for (String address : servers) {
+            if (address.contains("=")) {
+                // The entry may contain credentials.
+                throw new CommandException(
+                        "Invalid -join address: expected an IP address or a host name. Add a cloud auto-join entry to retry_join after the setup.");
+            }
             if (!ADDRESS.matcher(address).matches()) {
                 throw new CommandException(
                         "Invalid -join address \"%s\": expected an IP address or a host name."
