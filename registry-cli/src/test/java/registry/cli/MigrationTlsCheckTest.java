@@ -57,6 +57,8 @@ class MigrationTlsCheckTest {
                     server | ''       | ''                          | 1 | has no certificate
                     server | web      | tls_cipher_suites="NONE"    | 1 | tls_cipher_suites
                     server | web      | verify_incoming=true auto_encrypt{allow_tls=true} | 1 | TLS client authentication
+                    server | wildcard | verify_incoming=true verify_outgoing=false        | 1 | verify_outgoing on every agent
+                    server | wildcard | ca_file="" ca_path="/absent" ports{https=8501}    | 1 | ca_path: failed to read /absent
                     server | expired  | verify_outgoing=false ports{https=8501}           | 0 | HTTPS clients may reject it
                     server | web      | tls{https{key_file="/absent"}} ports{https=8501}  | 1 | failed to read /absent
                     server | web      | tls{https{key_file="/absent"}}                    | 0 | PASSED:

@@ -96,7 +96,7 @@ record TlsBinder(Settings settings, Consumer<String> warnings) {
 
     private TlsFiles files(String protocol) {
         return new TlsFiles(
-                TlsFile.of("ca_file", ca(protocol)),
+                ca(protocol),
                 TlsFile.of("cert_file", pairedFile(protocol, "cert_file")),
                 TlsFile.of("key_file", pairedFile(protocol, "key_file")));
     }
@@ -110,9 +110,10 @@ record TlsBinder(Settings settings, Consumer<String> warnings) {
                 != (sectionWith(protocol, "key_file").path("key_file") == null);
     }
 
-    private @Nullable Path ca(String protocol) {
-        Path file = sectionWith(protocol, "ca_file").path("ca_file");
-        return file == null ? sectionWith(protocol, "ca_path").path("ca_path") : file;
+    private @Nullable TlsFile ca(String protocol) {
+        String key =
+                sectionWith(protocol, "ca_file").path("ca_file") == null ? "ca_path" : "ca_file";
+        return TlsFile.of(key, sectionWith(protocol, key).path(key));
     }
 
     /**

@@ -60,6 +60,7 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
     private void checkServer(TlsFiles.Loaded loaded) {
         TransportTls.Config rpc = config.rpcTls();
         if (!rpc.verifyOutgoing()) {
+            // Reject a single server too, because client agents with these settings cannot connect.
             if (rpc.verifyIncoming()) {
                 rejected.add(
                         "verify_incoming is set without verify_outgoing, so servers would connect "
@@ -115,7 +116,7 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
         // The handshake does not name this cause, because a client withholds such a certificate.
         String reason =
                 loaded.authority() == null
-                        ? "its chain does not lead to a CA in " + config.rpcTls().ca()
+                        ? "its chain does not lead to a CA in " + config.rpcTls().caPath()
                         : failure.getMessage();
         return ("%s: %s reject this certificate: %s. Replace it with one that meets the "
                         + "\"Certificate requirements\" in docs/guides/tls.md")

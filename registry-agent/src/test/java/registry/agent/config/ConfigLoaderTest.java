@@ -661,7 +661,7 @@ class ConfigLoaderTest {
         assertThat(tls.verifyIncoming()).isTrue();
         assertThat(tls.verifyOutgoing()).as("implied by verify_server_hostname").isTrue();
         assertThat(tls.serverName()).isEqualTo("server.dc1.consul");
-        assertThat(tls.ca()).hasToString("/ca");
+        assertThat(tls.caPath()).hasToString("/ca");
     }
 
     @ParameterizedTest
@@ -796,7 +796,7 @@ class ConfigLoaderTest {
         assertThat(tls)
                 .isEqualTo(
                         new TransportTls.Config(
-                                Path.of("/ca"),
+                                TlsFile.of("ca_path", Path.of("/ca")),
                                 Path.of("/rpc"),
                                 Path.of("/k"),
                                 true,

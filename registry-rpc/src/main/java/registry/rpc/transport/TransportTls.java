@@ -74,7 +74,7 @@ public final class TransportTls {
      * @param cipherSuites the TLS 1.2 cipher suites, or an empty list for the defaults
      */
     public record Config(
-            @Nullable Path ca,
+            @Nullable TlsFile ca,
             @Nullable Path certificate,
             @Nullable Path key,
             boolean verifyIncoming,
@@ -96,11 +96,14 @@ public final class TransportTls {
                     !serverName.isEmpty());
         }
 
+        /** Returns the path of {@code ca}, or null if no CA is configured. */
+        public @Nullable Path caPath() {
+            return ca == null ? null : ca.path();
+        }
+
         public TlsFiles files() {
             return new TlsFiles(
-                    TlsFile.of("ca_file", ca),
-                    TlsFile.of("cert_file", certificate),
-                    TlsFile.of("key_file", key));
+                    ca, TlsFile.of("cert_file", certificate), TlsFile.of("key_file", key));
         }
     }
 
@@ -252,7 +255,7 @@ public final class TransportTls {
                         case CertificateExpiredException e -> "has expired: " + message;
                         case CertificateNotYetValidException e -> "is not valid yet: " + message;
                         case CertPathBuilderException e ->
-                                "is not signed by a CA in " + config().ca;
+                                "is not signed by a CA in " + config().caPath();
                         default -> "";
                     };
             reason = problem.isEmpty() ? reason : "the peer's certificate " + problem;

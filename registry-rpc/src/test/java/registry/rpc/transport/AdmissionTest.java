@@ -14,6 +14,7 @@ import registry.common.encryption.Admission.Port;
 import registry.common.encryption.Admission.Role;
 import registry.common.encryption.Admission.Tls;
 import registry.common.encryption.Keyring;
+import registry.common.tls.TlsFile;
 
 /**
  * Tests the roles that peers obtain on the RPC port and the gossip port, for every combination of
@@ -63,7 +64,7 @@ class AdmissionTest {
                             List.of());
             Path file = certificate ? Path.of("unused.pem") : null;
             return new TransportTls.Config(
-                            file,
+                            TlsFile.of("ca_file", file),
                             file,
                             file,
                             verifyIncoming,

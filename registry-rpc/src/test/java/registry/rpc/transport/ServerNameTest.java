@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.common.encryption.Admission;
+import registry.common.tls.TlsFile;
 import registry.testsupport.OpenSsl;
 
 /** Tests which certificates can act as a server with {@code verify_server_hostname}. */
@@ -65,7 +66,7 @@ class ServerNameTest {
     private TransportTls tls(String certificate, String serverName) throws IOException {
         return new TransportTls(
                 new TransportTls.Config(
-                        directory.resolve("ca.pem"),
+                        TlsFile.of("ca_file", directory.resolve("ca.pem")),
                         directory.resolve(certificate + ".pem"),
                         directory.resolve(certificate + ".key"),
                         true,

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.common.encryption.Admission.Role;
 import registry.common.encryption.Keyring;
 import registry.common.limit.MemoryBudget;
+import registry.common.tls.TlsFile;
 
 /**
  * Tests TLS connections with EC and RSA certificates, different key file formats, and trusted and
@@ -72,7 +73,7 @@ class TransportTlsTest {
             throws IOException {
         return new TransportTls(
                 new TransportTls.Config(
-                        file("ca.pem"),
+                        TlsFile.of("ca_file", file("ca.pem")),
                         certificateName.isEmpty() ? null : file(certificateName + ".pem"),
                         certificateName.isEmpty() ? null : file(certificateName + ".key"),
                         incoming,
@@ -337,7 +338,7 @@ class TransportTlsTest {
     void reloadAppliesVerificationSettings() throws Exception {
         var lenient =
                 new TransportTls.Config(
-                        file("ca.pem"),
+                        TlsFile.of("ca_file", file("ca.pem")),
                         file("server.pem"),
                         file("server.key"),
                         false,
@@ -383,7 +384,7 @@ class TransportTlsTest {
         var server =
                 new TransportTls(
                         new TransportTls.Config(
-                                file("ca.pem"),
+                                TlsFile.of("ca_file", file("ca.pem")),
                                 file("server.pem"),
                                 file("server.key"),
                                 true,
@@ -468,6 +469,14 @@ class TransportTlsTest {
 
     private static TransportTls.Config tlsConfig(Path ca, Path certificate, Path key) {
         return new TransportTls.Config(
-                ca, certificate, key, true, false, true, "", false, List.of());
+                TlsFile.of("ca_file", ca),
+                certificate,
+                key,
+                true,
+                false,
+                true,
+                "",
+                false,
+                List.of());
     }
 }

@@ -34,6 +34,7 @@ import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
+import registry.common.tls.TlsFile;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.Datacenters;
@@ -214,7 +215,7 @@ class LeaderForwarderTest {
         }
         return new TransportTls(
                 new TransportTls.Config(
-                        files.get(0),
+                        TlsFile.of("ca_file", files.get(0)),
                         files.get(1),
                         files.get(2),
                         !key.isEmpty(),
