@@ -23,6 +23,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.json.Json;
+import registry.common.hcl.HclParser;
 import registry.it.AgentProcess;
 import registry.it.Cluster;
 import registry.it.Launcher;
@@ -69,6 +70,91 @@ final class MigrationGuideIT {
     @Test
     void secondMigrationOfThreeServersHasConsulsCurrentData() throws Exception {
         migrateTwice(3);
+    }
+
+    /** The secondary has two servers, so it imports nothing before the restore. */
+    @Tag("soak")
+    @Test
+    void restoredSecondaryKeepsLocalDataAndAppliesMissedRevocation() throws Exception {
+        List<Node> secondaries = startFederatedConsul();
+        Node secondary = secondaries.getFirst();
+        changeKeyAndToken();
+        JsonNode revoked = tokens.getLast();
+        awaitTokenStatus(secondary, revoked, 200);
+        JsonNode local = createToken(secondary, "{\"Local\": true}");
+        GuideSite.put(secondary, "/v1/kv/site", "dc2");
+
+        try (var federation = operator.follow(GUIDE, WAN)) {
+            JsonNode list =
+                    HclParser.parse(federation.run(server, "members -wan")).path("retry_join_wan");
+            assertThat(list).hasSize(3);
+            cluster.nodes().forEach(node -> node.agent().reconfigure("retry_join_wan", list));
+        }
+        for (Node node : cluster.nodes()) {
+            operator.follow(GUIDE, CHECK).run(node, "validate");
+        }
+        switchServers(List.of(server));
+        changeKeyAndToken();
+        awaitTokenStatus(secondary, revoked, 200);
+        switchServers(secondaries);
+
+        for (Node node : secondaries) {
+            awaitTokenStatus(node, local, 200);
+            awaitTokenStatus(node, revoked, 403);
+            awaitTokenStatus(node, tokens.getLast(), 200);
+        }
+        awaitTokenStatus(server, local, 403);
+        for (Node node : cluster.nodes()) {
+            eventually()
+                    .untilAsserted(() -> {
+                        assertThat(node.get("/v1/kv/site?raw&dc=dc2").text()).isEqualTo("dc2");
+                        assertThat(node.get("/v1/kv/generation?raw&dc=dc1").text()).isEqualTo("2");
+                    });
+        }
+        assertThat(operator.sh(secondary, "registry acl replication"))
+                .contains("Replicating from dc1")
+                .doesNotContain("Not replicated");
+    }
+
+    /** Starts two datacenters, and returns the servers of the secondary. Only they join the WAN. */
+    private List<Node> startFederatedConsul() throws Exception {
+        prepareConsul(Cluster.of(3));
+        server.agent().reconfigure("bootstrap_expect", 1);
+        server.agent().reconfigure("retry_join", List.of());
+        startConsul(List.of(server));
+        String policy =
+                """
+                {"Name": "replication", "Rules": "acl = \\"write\\""}
+                """;
+        eventually().until(() -> server.send("PUT", "/v1/acl/policy", policy).isOk());
+        JsonNode replication = createToken(server, "{\"Policies\": [{\"Name\": \"replication\"}]}");
+        String acl =
+                """
+                enabled = true
+                default_policy = "deny"
+                enable_token_replication = true
+                tokens { agent = "%s" replication = %s }
+                """
+                        .formatted(TOKEN, replication.path("SecretID"));
+        List<Node> secondaries = cluster.servers().subList(1, 3);
+        for (Node node : secondaries) {
+            node.agent().reconfigure("datacenter", "dc2");
+            node.agent().reconfigure("bootstrap_expect", 2);
+            node.agent()
+                    .reconfigure("retry_join", secondaries.stream().map(Node::address).toList());
+            node.agent().reconfigure("retry_join_wan", List.of(server.address()));
+            node.agent().reconfigure("acl", HclParser.parse(acl));
+        }
+        startConsul(secondaries);
+        return secondaries;
+    }
+
+    private static void awaitTokenStatus(Node node, JsonNode token, int expected) {
+        String secret = token.path("SecretID").asText();
+        eventually()
+                .until(
+                        () -> node.sendAs(secret, "GET", "/v1/acl/token/self?stale", "").status(),
+                        status -> status == expected);
     }
 
     @Test
@@ -140,6 +226,24 @@ final class MigrationGuideIT {
     }
 
     private void startConsul(int servers) throws Exception {
+        prepareConsul(Cluster.of(servers).clients(1));
+        startConsul(cluster.nodes());
+    }
+
+    private void startConsul(List<Node> nodes) throws Exception {
+        for (Node node : nodes) {
+            operator.sh(
+                    node,
+                    """
+                    ln -s CONSUL_BINARY /usr/local/bin/consul
+                    ln -s "$PWD/agent.json" /etc/consul.d
+                    systemctl enable --now consul
+                    """);
+        }
+        nodes.forEach(MigrationGuideIT::awaitConsul);
+    }
+
+    private void prepareConsul(Cluster.Builder plan) {
         Launcher.Result found =
                 Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
         assumeTrue(found.exit() == 0, "Consul binary is not available: " + found.err());
@@ -149,9 +253,7 @@ final class MigrationGuideIT {
         operator.useToken(TOKEN);
         Map<String, String> agentTokens = Map.of("master", TOKEN, "agent", TOKEN);
         cluster =
-                Cluster.of(servers)
-                        .clients(1)
-                        .onLoopback()
+                plan.onLoopback()
                         .with("encrypt", GuideSite.GOSSIP_KEY)
                         .with("primary_datacenter", "dc1")
                         .with("disable_update_check", true)
@@ -173,16 +275,6 @@ final class MigrationGuideIT {
                         .prepare();
         server = cluster.node("s1");
         operator.fillIn("CONSUL_BINARY", consul);
-        for (Node node : cluster.nodes()) {
-            operator.sh(
-                    node,
-                    """
-                    ln -s CONSUL_BINARY /usr/local/bin/consul
-                    ln -s "$PWD/agent.json" /etc/consul.d
-                    systemctl enable --now consul
-                    """);
-        }
-        cluster.nodes().forEach(MigrationGuideIT::awaitConsul);
     }
 
     /**
@@ -208,19 +300,7 @@ final class MigrationGuideIT {
             }
             check.run(server, "snapshot inspect");
         }
-        try (var servers = operator.follow(GUIDE, SERVERS)) {
-            servers.run(server, "snapshot save");
-            for (Node node : cluster.servers()) {
-                servers.run(node, "systemctl");
-            }
-            cluster.servers().forEach(node -> node.agent().awaitReady());
-            if (cluster.servers().size() == 1) {
-                // The guide makes the restore optional for a single server.
-                servers.block("snapshot restore");
-            } else {
-                servers.run(server, "snapshot restore");
-            }
-        }
+        switchServers(cluster.servers());
         try (var clients = operator.follow(GUIDE, CLIENTS)) {
             for (Node node : cluster.clients()) {
                 clients.run(node, "systemctl");
@@ -229,6 +309,22 @@ final class MigrationGuideIT {
         assertCurrentData();
         try (var verify = operator.follow(GUIDE, VERIFY)) {
             assertThat(verify.run(server, "registry members")).contains("c1", "generation");
+        }
+    }
+
+    private void switchServers(List<Node> nodes) throws Exception {
+        try (var servers = operator.follow(GUIDE, SERVERS)) {
+            servers.run(nodes.getFirst(), "snapshot save");
+            for (Node node : nodes) {
+                servers.run(node, "systemctl");
+            }
+            nodes.forEach(node -> node.agent().awaitReady());
+            if (nodes.size() == 1) {
+                // The guide makes the restore optional for a single server.
+                servers.block("snapshot restore");
+            } else {
+                servers.run(nodes.getFirst(), "snapshot restore");
+            }
         }
     }
 
@@ -308,15 +404,18 @@ final class MigrationGuideIT {
             String path = "/v1/acl/token/" + tokens.getLast().path("AccessorID").asText();
             assertThat(server.send("DELETE", path, "").status()).isEqualTo(200);
         }
-        String request = "{\"Policies\": [{\"Name\": \"global-management\"}]}";
+        tokens.add(createToken(server, "{\"Policies\": [{\"Name\": \"global-management\"}]}"));
+        GuideSite.put(server, "/v1/kv/generation", String.valueOf(tokens.size()));
+    }
+
+    private static JsonNode createToken(Node node, String request) {
         // Consul rejects the request until its leader has initialized the ACL system.
         var created =
                 eventually()
                         .until(
-                                () -> server.send("PUT", "/v1/acl/token", request),
+                                () -> node.send("PUT", "/v1/acl/token", request),
                                 response -> response.isOk());
-        tokens.add(Json.tree(created.body()));
-        GuideSite.put(server, "/v1/kv/generation", String.valueOf(tokens.size()));
+        return Json.tree(created.body());
     }
 
     private void assertCurrentData() {
