@@ -35,9 +35,6 @@ final class DatacenterFaultsIT {
     /** The period over which the WAN traffic of idle servers is measured. */
     private static final Duration IDLE_MEASUREMENT_PERIOD = Duration.ofSeconds(60);
 
-    /** The time after a partition in which closed sockets still retransmit their queued probes. */
-    private static final Duration SETTLING_PERIOD = Duration.ofSeconds(10);
-
     private static final String REMOTE_KEY_PATH = "/v1/kv/a?dc=dc2";
 
     /** The result of one request. The failure is an empty string if the request succeeded. */
@@ -326,7 +323,8 @@ final class DatacenterFaultsIT {
                 add rule ip line in ip saddr { ADDRESSES } counter
                 add rule ip line out ip daddr { ADDRESSES } counter
                 """;
-        Thread.sleep(SETTLING_PERIOD);
+        awaitClosedSocketsDrained(server);
+        remoteServers.forEach(DatacenterFaultsIT::awaitClosedSocketsDrained);
         nft(server, counterRules.replace("ADDRESSES", addresses));
         Thread.sleep(IDLE_MEASUREMENT_PERIOD);
         long bytes =
@@ -339,6 +337,14 @@ final class DatacenterFaultsIT {
         System.out.printf(
                 "idle WAN traffic between two datacenters of three servers: %d bytes/s%n", rate);
         assertThat(rate).isLessThan(600);
+    }
+
+    /** After a partition, closed sockets still retransmit their queued probes. */
+    private static void awaitClosedSocketsDrained(Node node) {
+        var command = new ArrayList<>(node.commandPrefix());
+        command.addAll(List.of("ss", "-Htn", "state", "fin-wait-1", "state", "last-ack"));
+        await().untilAsserted(
+                        () -> assertThat(Launcher.run(command, Map.of(), "").all()).isBlank());
     }
 
     private static String nft(Node node, String commands) throws IOException {
