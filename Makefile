@@ -137,7 +137,9 @@ it: test-programs build ## run the integration tests against target/registry
 
 # The scheduled workflow runs `soak-unit`, `soak-integration` and `fuzz` as separate jobs.
 soak: ## run the long randomized tests, the slowest scenarios and the busy site
+	@rm -rf target/maven-reports
 	@$(MAKE) -s -j1 soak-unit soak-integration SEED=$(SEED)
+	@grep -rqs '<testcase' target/maven-reports || { echo "No test with the tag soak ran. Check the selected names." >&2; exit 1; }
 	@$(if $(T),:,$(FUZZ))
 
 soak-unit: test-programs build
