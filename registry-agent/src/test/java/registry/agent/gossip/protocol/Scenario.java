@@ -76,6 +76,8 @@ record Scenario(String text) {
                     String[] rest = Arrays.copyOfRange(words, 2, words.length);
                     if (rest[0].equals("clone")) {
                         simulation.add(rest[1], rest[2]);
+                    } else if (rest[0].equals("heal")) {
+                        simulation.healTimes.add(time);
                     }
                     simulation.atTime(time, () -> execute(simulation, rest, raw.strip()));
                 }

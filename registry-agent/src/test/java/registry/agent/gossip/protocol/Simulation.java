@@ -14,10 +14,13 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.member.MemberRecord;
@@ -33,11 +36,7 @@ final class Simulation {
     /** The time after which an attempt to connect to an unreachable host fails. */
     private static final long CONNECT_TIMEOUT_MILLIS = 2_000;
 
-    /**
-     * The longest TCP retransmission timeout. The simulation decides at send time how often a
-     * message is lost. Without a limit, the message could still be delayed long after the network
-     * has healed.
-     */
+    /** The longest TCP retransmission timeout. The retransmission after it always arrives. */
     private static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
 
     /**
@@ -56,6 +55,9 @@ final class Simulation {
     final List<String> trace = new ArrayList<>();
     final List<FailureDetection> detections = new ArrayList<>();
     final Random random;
+
+    /** The times since the start at which {@link #heal} will be called. */
+    final NavigableSet<Long> healTimes = new TreeSet<>();
 
     /**
      * The number of hosts that a node contacts to join the cluster. They simulate both the
@@ -574,10 +576,15 @@ final class Simulation {
                 });
     }
 
+    /** Decides in advance how often a message is lost. No loss occurs after the network heals. */
     private long tcpLatency() {
+        long untilHealed =
+                Objects.requireNonNullElse(healTimes.higher(time()), Long.MAX_VALUE) - time();
         long latency = latency();
         for (long timeout = 200; timeout <= MAX_TCP_TIMEOUT_MILLIS && isLost(); timeout *= 2) {
-            latency += timeout;
+            if (latency < untilHealed) {
+                latency += timeout;
+            }
         }
         return latency;
     }

@@ -86,6 +86,12 @@ class SimulationTest {
         check(seed, RandomPlan.of(seed, seed % 3 == 0));
     }
 
+    @Test
+    void tcpPingsSufficeIfUdpIsBlockedSoonAfterPacketLoss() throws IOException {
+        long seed = 1798739441;
+        check(seed, RandomPlan.of(seed, false));
+    }
+
     /** A node that is unreachable for less than five seconds must not be marked as failed. */
     @Test
     @Tag("verify")
