@@ -234,6 +234,15 @@ class BackgroundWorkTest {
                     .accessTargetWhere(isJdkMember(STARTS_VIRTUAL_THREAD))
                     .because("background work runs on a Loop");
 
+    /** The listed classes check their condition directly before they park, or park only briefly. */
+    @ArchTest
+    static final ArchRule onlyListedClassesUnparkThreads =
+            noClasses()
+                    .that(areNotIn(Set.of("Connections", "FairScheduler", "GossipEventLoop")))
+                    .should()
+                    .accessTargetWhere(isJdkMember("LockSupport\\.unpark"))
+                    .because("any other wait of the thread would consume the wakeup");
+
     @ArchTest
     static void exactlyTheListedClassesUseSystemClock(JavaClasses classes) {
         Set<String> users =

@@ -110,6 +110,10 @@ class ArchitectureTest {
                                     access -> access.getTargetOwner().isEquivalentTo(Clock.class)));
 
     @ArchTest
+    static final ArchRule noClassUnparksThreads =
+            noClasses().should().accessTargetWhere(isJdkMember("LockSupport\\.unpark"));
+
+    @ArchTest
     static final ArchRule dependsOnlyOnPublicApi =
             classes()
                     .should()

@@ -32,10 +32,12 @@ final class DocumentationTest {
                     "KnownLeader",
                     "LastContact",
                     "LockIndex",
+                    "LockSupport",
                     "Map",
                     "ModifyIndex",
                     "OnlyPassing",
                     "ParallelGC",
+                    "Semaphore",
                     "Since",
                     "Tier4InvocationThreshold");
 

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,10 +37,10 @@ import registry.server.state.StateWatches;
  *   <li>The feature validates the request and returns a {@link ReadPlan}: the paths to watch, and
  *       functions that compute the index and the response from any state.
  *   <li>A consistent read waits until a quorum has confirmed that this server is the leader.
- *   <li>A blocking query (one with {@code ?index}) registers its thread with {@link StateWatches}
- *       and only then computes the index, so that no change is missed. The thread parks until that
- *       index exceeds the client's. A commit that touches a watched path wakes the thread, which
- *       then repeats this step.
+ *   <li>A blocking query (one with {@code ?index}) registers with {@link StateWatches} and only
+ *       then computes the index, so that no change is missed. It waits until that index exceeds the
+ *       client's. A commit that touches a watched path wakes the query, which then repeats this
+ *       step.
  *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. Other ACL
  *       writes neither end it nor advance the index, which clients use as a version. If this server
  *       can no longer serve the request, the read fails with {@code NO_LEADER}. The wait time
@@ -102,7 +102,7 @@ public final class BlockingQueries implements AutoCloseable {
     /**
      * Creates the component that serves this server's reads, including blocking queries.
      *
-     * @param store the state store, which must be configured to call {@link #wake} with the threads
+     * @param store the state store, which must be configured to call {@link #wake} with the waiters
      *     whose watches have fired
      * @param planner plans a read, or rejects it with an {@link ApiException}
      * @param cache a cache created by {@link #newCache()}
@@ -129,13 +129,13 @@ public final class BlockingQueries implements AutoCloseable {
      * Wakes blocked queries on a new virtual thread, so that the state machine thread is not
      * delayed.
      */
-    public static void wake(Set<Thread> waiters) {
+    public static void wake(Set<Semaphore> waiters) {
         Thread.ofVirtual()
                 .name("query-wake")
                 .start(() -> {
                     int woken = 0;
-                    for (Thread waiter : waiters) {
-                        LockSupport.unpark(waiter);
+                    for (Semaphore waiter : waiters) {
+                        waiter.release();
                         if (++woken % WAKE_BATCH_SIZE == 0) {
                             Thread.yield();
                         }
@@ -230,6 +230,7 @@ public final class BlockingQueries implements AutoCloseable {
      * when the wait time elapses or the query can no longer succeed.
      */
     private void awaitChange(ServerRequest request, ReadPlan readPlan) throws InterruptedException {
+        int initialAbandonCount = abandonCount.get();
         Duration maxWait = request.maxWait();
         long deadlineNanos = System.nanoTime() + (maxWait.isNegative() ? 0 : maxWait.toNanos());
         CompiledPolicy rules = CompiledPolicy.ALL;
@@ -248,15 +249,17 @@ public final class BlockingQueries implements AutoCloseable {
                         Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
             }
         }
-        Thread parked = Thread.currentThread();
-        int initialAbandonCount = abandonCount.get();
+        var wakeups = new Semaphore(0);
         StateWatches watches = store.watches();
         try {
             while (true) {
                 // A wakeup removes the registration, so register again before checking the state.
                 boolean isTouched =
-                        watches.register(readPlan.watches(), parked) || watchesAcls(readPlan);
-                watches.register(PERMISSIONS, parked);
+                        watches.register(readPlan.watches(), wakeups) || watchesAcls(readPlan);
+                watches.register(PERMISSIONS, wakeups);
+                if (abandonCount.get() != initialAbandonCount) {
+                    throw ApiException.noLeader();
+                }
                 // Some reads share their index with data that they do not watch. An ACL write must
                 // not end the query because that data has changed.
                 if (hasAccessChanged(request, rules)
@@ -267,17 +270,13 @@ public final class BlockingQueries implements AutoCloseable {
                 if (remainingNanos <= 0) {
                     return;
                 }
-                LockSupport.parkNanos(remainingNanos);
-                if (Thread.interrupted()) {
-                    throw new InterruptedException();
-                }
-                if (abandonCount.get() != initialAbandonCount) {
-                    throw ApiException.noLeader();
+                if (wakeups.tryAcquire(remainingNanos, TimeUnit.NANOSECONDS)) {
+                    wakeups.drainPermits();
                 }
             }
         } finally {
-            watches.deregister(readPlan.watches(), parked);
-            watches.deregister(PERMISSIONS, parked);
+            watches.deregister(readPlan.watches(), wakeups);
+            watches.deregister(PERMISSIONS, wakeups);
         }
     }
 

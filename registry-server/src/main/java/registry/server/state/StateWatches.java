@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import registry.api.json.Strings;
 
@@ -15,27 +16,27 @@ import registry.api.json.Strings;
  * at most once per registered prefix, and must then register again.
  *
  * <p>To avoid a lost wakeup, a query registers <em>first</em> and reads the state afterward: the
- * read sees any earlier commit, and any later commit finds the registration.
+ * read sees any earlier commit, and any later commit finds the registration. A waiter is a
+ * semaphore, which keeps the wakeup until the query waits for it.
  *
  * <p>This class is thread-safe. Its lock guards only in-memory updates: a commit removes the
  * waiters of each affected prefix while it holds the lock. The waiters are woken after the lock is
  * released.
  */
 public final class StateWatches {
-    private final Consumer<Set<Thread>> wake;
+    private final Consumer<Set<Semaphore>> wake;
 
     @GuardedBy("this")
-    private final TreeMap<String, Set<Thread>> buckets = new TreeMap<>();
+    private final TreeMap<String, Set<Semaphore>> buckets = new TreeMap<>();
 
     /**
      * Creates an instance with no watches.
      *
-     * @param wake a callback that wakes a set of waiting threads. The set has already been removed
-     *     from this object, so the callback may keep it. The callback must not block, because it
-     *     usually runs on the state machine thread. It also runs on any thread that calls {@code
-     *     wakeAll}.
+     * @param wake a callback that releases a set of waiters. The set has already been removed from
+     *     this object, so the callback may keep it. The callback must not block, because it usually
+     *     runs on the state machine thread. It also runs on any thread that calls {@code wakeAll}.
      */
-    public StateWatches(Consumer<Set<Thread>> wake) {
+    public StateWatches(Consumer<Set<Semaphore>> wake) {
         this.wake = wake;
     }
 
@@ -43,7 +44,7 @@ public final class StateWatches {
      * Registers the waiter under each prefix. Returns false if it was still registered under all of
      * them, which means that no commit has touched them since the last call.
      */
-    public synchronized boolean register(Collection<String> prefixes, Thread waiter) {
+    public synchronized boolean register(Collection<String> prefixes, Semaphore waiter) {
         boolean isAdded = false;
         for (String prefix : prefixes) {
             isAdded |= buckets.computeIfAbsent(prefix, first -> new HashSet<>()).add(waiter);
@@ -51,9 +52,9 @@ public final class StateWatches {
         return isAdded;
     }
 
-    public synchronized void deregister(Collection<String> prefixes, Thread waiter) {
+    public synchronized void deregister(Collection<String> prefixes, Semaphore waiter) {
         for (String prefix : prefixes) {
-            Set<Thread> bucket = buckets.get(prefix);
+            Set<Semaphore> bucket = buckets.get(prefix);
             if (bucket != null && bucket.remove(waiter) && bucket.isEmpty()) {
                 buckets.remove(prefix);
             }
@@ -62,7 +63,7 @@ public final class StateWatches {
 
     /** Wakes each query whose watched prefix matches one of the paths. */
     void fire(Collection<String> paths) {
-        for (Set<Thread> bucket : removeMatching(paths)) {
+        for (Set<Semaphore> bucket : removeMatching(paths)) {
             wake.accept(bucket);
         }
     }
@@ -72,7 +73,7 @@ public final class StateWatches {
      * serve them.
      */
     public void wakeAll() {
-        List<Set<Thread>> all;
+        List<Set<Semaphore>> all;
         synchronized (this) {
             all = new ArrayList<>(buckets.values());
             buckets.clear();
@@ -84,8 +85,8 @@ public final class StateWatches {
         return buckets.size();
     }
 
-    private synchronized List<Set<Thread>> removeMatching(Collection<String> paths) {
-        List<Set<Thread>> matching = new ArrayList<>();
+    private synchronized List<Set<Semaphore>> removeMatching(Collection<String> paths) {
+        List<Set<Semaphore>> matching = new ArrayList<>();
         for (String path : paths) {
             String prefix = buckets.floorKey(path);
             while (prefix != null) {

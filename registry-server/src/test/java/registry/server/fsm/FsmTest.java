@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.CatalogRegistration;
@@ -29,7 +30,7 @@ import registry.server.state.TableDef;
 class FsmTest {
     private final VirtualClock clock = new VirtualClock();
     private final List<String> halted = new ArrayList<>();
-    private final List<Thread> woken = new ArrayList<>();
+    private final List<Semaphore> woken = new ArrayList<>();
     private final StateStore store = new StateStore(new StateWatches(woken::addAll));
     private final Fsm fsm = fsm(0);
 
@@ -138,7 +139,7 @@ class FsmTest {
      */
     @Test
     void wakesWaitersOncePerBatch() {
-        var waiter = new Thread();
+        var waiter = new Semaphore(0);
         store.watches().register(List.of("kv"), waiter);
         fsm.apply(1, CommandCodec.encode(set("a"), 0, 0));
         fsm.apply(2, CommandCodec.encode(set("b"), 0, 0));

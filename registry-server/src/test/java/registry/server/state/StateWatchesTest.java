@@ -4,13 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
 
 class StateWatchesTest {
-    private final List<Thread> woken = new ArrayList<>();
+    private final List<Semaphore> woken = new ArrayList<>();
     private final StateWatches stateWatches = new StateWatches(woken::addAll);
-    private final Thread one = new Thread("one");
-    private final Thread two = new Thread("two");
+    private final Semaphore one = new Semaphore(0);
+    private final Semaphore two = new Semaphore(0);
 
     @Test
     void wakesWatchersOfPathPrefixes() {
