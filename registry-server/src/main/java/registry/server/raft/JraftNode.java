@@ -192,8 +192,9 @@ public final class JraftNode implements AutoCloseable {
     private boolean haltOnConflict(Message request, BiConsumer<String, Throwable> onFatalError) {
         // Read the term last, so that it is at least the term in which the entry was committed.
         AppliedEntry applied = fsm.lastApplied();
+        // Test the sender first, so that this server's own requests do not take the node lock.
         Optional<String> conflict =
-                leadsAlone() && isFromCurrentRival(request)
+                isFromCurrentRival(request) && leadsAlone()
                         ? Optional.of(
                                 "this server is the only voter, but its cluster has another leader")
                         : applied.conflictWith(request, storage.hardState().getTerm());

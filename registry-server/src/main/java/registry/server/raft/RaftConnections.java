@@ -197,7 +197,9 @@ final class RaftConnections implements AutoCloseable {
 
     /**
      * Sets the test that requests must pass to be sent or handled. The test may run while JRaft
-     * holds its node lock.
+     * holds its node lock. For outgoing entries and snapshots, it runs under a replicator's lock
+     * instead. It must not take the node lock then, because JRaft takes the two in the opposite
+     * order.
      */
     void filterRequests(Predicate<Message> test) {
         filter = test;

@@ -7,7 +7,10 @@ import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
+import com.alipay.sofa.jraft.core.NodeImpl;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import java.io.IOException;
+import java.lang.reflect.Field;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +25,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -398,6 +403,41 @@ class RaftClusterTest {
         change(joiner.raftId, true);
         await().until(() -> leader().consensus.members().aliveVoters().contains(joiner.raftId));
         await().until(() -> joiner.stateMachine.numbers().length == 3000);
+    }
+
+    /** A replicator that waits for the node lock deadlocks with the promotion of its learner. */
+    @Test
+    void soleVoterSendsEntriesWithoutNodeLock() throws Exception {
+        stopAll();
+        members.clear();
+        electionTimeoutMillis = 60_000;
+        bootstrap(List.of("sole"));
+        RaftMembers sole = leader().consensus.members();
+        var learner = new Member("learner");
+        members.put("learner", learner);
+        learner.start(List.of());
+        RaftConnections connections = sole.services().connections();
+        await().until(() -> connections.isConnected(learner.raftId));
+        var request = AppendEntriesRequest.newBuilder();
+        request.setGroupId(JraftOptions.GROUP).setTerm(1);
+        request.setServerId(sole.self().toString()).setPeerId(learner.raftId + ":1");
+        request.setPrevLogIndex(0).setPrevLogTerm(0).setCommittedIndex(0);
+        Field field = NodeImpl.class.getDeclaredField("writeLock");
+        field.setAccessible(true);
+        var nodeLock = (Lock) field.get(sole.node());
+
+        var hasWaitedForLock =
+                new FutureTask<>(() -> {
+                    connections.call(learner.raftId, request.build(), (_, _) -> {}, 60_000);
+                    return sole.node().isStalled();
+                });
+        nodeLock.lock();
+        try {
+            Thread.ofPlatform().start(hasWaitedForLock);
+            assertThat(hasWaitedForLock.get()).isFalse();
+        } finally {
+            nodeLock.unlock();
+        }
     }
 
     /**
