@@ -244,12 +244,8 @@ final class RaftLog implements LogStorage {
         if (index < firstIndex || index > lastIndex) {
             return null;
         }
-        try {
-            byte[] value = store.db().get(log, key(index));
-            return value == null ? null : decode(index, value);
-        } catch (RocksDBException e) {
-            throw store.halt("read", e);
-        }
+        byte[] value = store.get(NodeStore.LOG, key(index));
+        return value == null ? null : decode(index, value);
     }
 
     @Override
@@ -291,7 +287,8 @@ final class RaftLog implements LogStorage {
             rewrite(kept, batch -> batch.deleteRange(log, key(0), key(kept)));
             firstIndex = kept;
             lastIndex = Math.max(lastIndex, kept - 1);
-            deleteTruncatedFiles(kept);
+            // RocksDB reclaims the remaining space during compaction.
+            store.deleteFiles(NodeStore.LOG, key(0), key(kept));
         }
         return true;
     }
@@ -321,18 +318,6 @@ final class RaftLog implements LogStorage {
                     batch.put(meta, FIRST_INDEX, key(newFirstIndex));
                 },
                 true);
-    }
-
-    /**
-     * Deletes the SST files that contain only truncated entries. RocksDB reclaims the remaining
-     * space during compaction.
-     */
-    private void deleteTruncatedFiles(long firstKept) {
-        try {
-            store.db().deleteFilesInRanges(log, List.of(key(0), key(firstKept)), false);
-        } catch (RocksDBException e) {
-            throw store.halt("written", e);
-        }
     }
 
     private static byte[] encode(LogEntry entry) {

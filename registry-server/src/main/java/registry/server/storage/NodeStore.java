@@ -273,6 +273,10 @@ public class NodeStore implements AutoCloseable {
                 .setMaxBackgroundJobs(2);
     }
 
+    /**
+     * Returns the database. A call into it after {@link #close} crashes the JVM, so use it only
+     * during startup.
+     */
     public RocksDB db() {
         return db;
     }
@@ -361,7 +365,12 @@ public class NodeStore implements AutoCloseable {
 
     /** Returns a sequence number that covers all completed writes, for use with {@link #syncTo}. */
     public long mark() {
-        return db.getLatestSequenceNumber();
+        lockIfOpen();
+        try {
+            return db.getLatestSequenceNumber();
+        } finally {
+            closeLock.readLock().unlock();
+        }
     }
 
     /**
@@ -436,13 +445,27 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
+     * Deletes the table files whose keys are all at least {@code from} and less than {@code to}.
+     */
+    public void deleteFiles(String family, byte[] from, byte[] to) {
+        lockIfOpen();
+        try {
+            DiskIo.run(() -> db.deleteFilesInRanges(family(family), List.of(from, to), false));
+        } catch (RocksDBException e) {
+            throw halt("written", e);
+        } finally {
+            closeLock.readLock().unlock();
+        }
+    }
+
+    /**
      * Reports a database failure and halts the process with exit code 3. After a failure, only the
      * state that a restart recovers from disk can be trusted.
      *
      * @param operation the failed operation as a past participle: {@code "read"} or {@code
      *     "written"}
      */
-    public RuntimeException halt(String operation, RocksDBException e) {
+    private RuntimeException halt(String operation, RocksDBException e) {
         System.err.println(
                 ("==> the database in \"%s\" cannot be %s: %s; stopping immediately. "
                                 + "Check the disk and its free space, then restart the agent")

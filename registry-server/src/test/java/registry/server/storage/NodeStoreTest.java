@@ -84,11 +84,14 @@ class NodeStoreTest {
 
     /** A JRaft thread may try to store a vote after the server has stopped. */
     @Test
-    void rejectsWriteAfterClose() throws Exception {
+    void rejectsUseAfterClose() throws Exception {
         NodeStore store = NodeStore.open(tmp);
         store.close();
         assertThatThrownBy(() -> store.put(NodeStore.META, new byte[] {1}, new byte[] {2}, true))
                 .isInstanceOf(IllegalStateException.class)
+                .hasMessage("the database is closed");
+        assertThatThrownBy(store::mark).hasMessage("the database is closed");
+        assertThatThrownBy(() -> store.deleteFiles(NodeStore.LOG, new byte[] {1}, new byte[] {2}))
                 .hasMessage("the database is closed");
         store.close();
     }
