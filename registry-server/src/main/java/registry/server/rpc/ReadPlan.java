@@ -27,7 +27,7 @@ public record ReadPlan(
         List<String> watches, ToLongFunction<State> index, Query query, boolean cached) {
     /**
      * A function that computes the result for one caller: either a value to send as JSON, or an
-     * {@link ApiResponse}. {@link BlockingQueries} adds the query metadata.
+     * {@link ApiResponse}. {@link ReadResponder} adds the query metadata.
      */
     @FunctionalInterface
     public interface Query {
@@ -68,6 +68,18 @@ public record ReadPlan(
 
     long index(State state) {
         return index.applyAsLong(state);
+    }
+
+    /**
+     * Returns the index of all ACL data if the read watches that data, and otherwise 0. An agent
+     * that is between two queries for a token thereby notices a change to the token's policies.
+     */
+    long aclIndex(State state) {
+        return watchesAcls() ? state.index(TokenResolver.SCOPE) : 0;
+    }
+
+    boolean watchesAcls() {
+        return watches.contains(TokenResolver.SCOPE);
     }
 
     ApiResponse respond(State state, Authorizer caller, ServerRequest request) {
