@@ -34,6 +34,7 @@ class ArchitectureTest {
         "registry.agent.http..",
         "registry.agent.dns..",
         "registry.agent.check..",
+        "registry.agent.outbound..",
         "registry.agent.gossip.."
     };
 

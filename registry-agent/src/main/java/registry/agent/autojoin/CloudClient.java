@@ -21,9 +21,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import registry.agent.check.ProxyEnvironment;
 import registry.api.json.Json;
 import registry.common.net.GoUrl;
+import registry.common.net.ProxyEnvironment;
 import registry.common.tls.ClientTls;
 
 /**

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
-import registry.agent.check.OutputTail;
-import registry.agent.check.ScriptCheck;
+import registry.common.os.OutputTail;
+import registry.common.os.Subprocesses;
 
 /**
  * The command of an {@code exec=} entry. As in go-netaddrs, the command line and the output are
@@ -33,7 +33,7 @@ final class CommandSource implements AddressSource {
     @Override
     public List<String> find(Map<String, String> environment)
             throws IOException, InterruptedException {
-        Process process = ScriptCheck.inNewGroup(command).start();
+        Process process = Subprocesses.inNewGroup(command).start();
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         var errors = new OutputTail(LookupErrors.MAX_REASON_LENGTH);
         try {
@@ -42,7 +42,7 @@ final class CommandSource implements AddressSource {
             errorReader.join();
             process.waitFor();
         } catch (InterruptedException e) {
-            ScriptCheck.killGroup(process);
+            Subprocesses.killGroup(process);
             throw e;
         }
         if (process.exitValue() != 0) {

@@ -15,20 +15,22 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import registry.agent.check.CheckResult;
-import registry.agent.check.ScriptCheck;
 import registry.agent.config.SnapshotAgentConfig;
-import registry.api.HealthCheck;
+import registry.api.duration.GoDuration;
 import registry.common.os.DurableFiles;
+import registry.common.os.OutputTail;
 import registry.common.os.PrivateFiles;
+import registry.common.os.Subprocesses;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 
@@ -218,13 +220,23 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         if (config.command().isEmpty()) {
             return;
         }
-        long timeoutMillis = Math.max(MIN_COMMAND_TIMEOUT.toMillis(), config.interval().toMillis());
+        Duration timeout = Collections.max(List.of(MIN_COMMAND_TIMEOUT, config.interval()));
         String variable = "SNAPSHOT_FILE=" + file.toAbsolutePath();
         List<String> args = List.of("env", variable, "/bin/sh", "-c", config.command());
-        CheckResult result =
-                ScriptCheck.run(args, Duration.ofMillis(timeoutMillis), MAX_OUTPUT_BYTES);
-        if (!result.status().equals(HealthCheck.PASSING)) {
-            throw new CommandException(result.output().strip());
+        var output = new OutputTail(MAX_OUTPUT_BYTES);
+        OptionalInt exit;
+        try {
+            exit = Subprocesses.run(args, timeout, output);
+        } catch (IOException e) {
+            throw new CommandException(String.valueOf(e.getMessage()));
+        }
+        String text = output.textWithTruncationNote();
+        if (exit.isEmpty()) {
+            throw new CommandException(
+                    "Timed out (%s)\n\n%s".formatted(GoDuration.format(timeout), text).strip());
+        }
+        if (exit.getAsInt() != 0) {
+            throw new CommandException(text.strip());
         }
     }
 

@@ -2,6 +2,7 @@ package registry.agent.check;
 
 import java.time.Duration;
 import java.util.Optional;
+import registry.agent.outbound.OutboundTls;
 import registry.rpc.ServerClient;
 
 /**
@@ -16,7 +17,7 @@ public interface Check {
      */
     record Context(
             CheckDefinition definition,
-            CheckTls.Options tls,
+            OutboundTls.Options tls,
             Duration timeout,
             int maxBytes,
             ServerClient servers) {}

@@ -15,6 +15,8 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.agent.outbound.OutboundTls;
+import registry.agent.outbound.TcpDialer;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.common.limit.ClientQuota;
@@ -185,7 +187,7 @@ public final class CheckScheduler {
         Duration timeout = definition.timeout();
         return new Check.Context(
                 definition,
-                new CheckTls.Options(
+                new OutboundTls.Options(
                         definition.tlsSkipVerify() ? tls.skipVerify() : tls.verifying(),
                         definition.tlsServerName()),
                 timeout == null || !timeout.isPositive() ? check.defaultTimeout() : timeout,
@@ -288,7 +290,9 @@ public final class CheckScheduler {
         private CheckResult runCheck() throws InterruptedException {
             try (var _ = reserveBuffers()) {
                 Check.Context context = context(definition, check, servers);
-                return restricted ? TcpDialer.runRestricted(check, context) : check.run(context);
+                return restricted
+                        ? TcpDialer.runRestricted(() -> check.run(context))
+                        : check.run(context);
             } catch (RuntimeException | Error e) {
                 if (!unexpectedFailureLogged) {
                     unexpectedFailureLogged = true;

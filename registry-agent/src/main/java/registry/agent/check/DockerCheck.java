@@ -17,6 +17,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 import registry.common.net.PercentEncoding;
+import registry.common.os.OutputTail;
 import registry.common.tls.ClientTls;
 import registry.common.util.ByteArrays;
 
@@ -49,7 +50,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
         try {
             return exec.get(context.timeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
-            return ScriptCheck.timedOut(context.timeout(), output, context.maxBytes());
+            return ScriptCheck.timedOut(context.timeout(), output);
         } catch (ExecutionException e) {
             throw new IllegalStateException(e.getCause());
         } finally {
@@ -77,10 +78,9 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
             docker.send(
                     "POST", exec + "/start", start, context.timeout(), new FrameDecoder(output));
             JsonNode execInfo = parseResponse(docker.get(exec + "/json", context.timeout()));
-            return ScriptCheck.result(
-                    execInfo.path("ExitCode").asInt(-1), output, context.maxBytes());
+            return ScriptCheck.result(execInfo.path("ExitCode").asInt(-1), output);
         } catch (SocketTimeoutException e) {
-            return ScriptCheck.timedOut(context.timeout(), output, context.maxBytes());
+            return ScriptCheck.timedOut(context.timeout(), output);
         } catch (IOException e) {
             return CheckResult.critical(
                     "failed to run check through Docker at " + engine + ": " + e.getMessage());

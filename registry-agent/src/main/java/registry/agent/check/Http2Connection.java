@@ -30,6 +30,8 @@ import org.eclipse.jetty.http2.parser.Parser;
 import org.eclipse.jetty.io.ByteBufferPool;
 import org.eclipse.jetty.io.RetainableByteBuffer;
 import org.jspecify.annotations.Nullable;
+import registry.agent.outbound.OutboundTls;
+import registry.agent.outbound.TcpDialer;
 import registry.common.net.HostPort;
 import registry.common.util.ByteArrays;
 
@@ -75,7 +77,7 @@ final class Http2Connection implements AutoCloseable {
         Socket plain = TcpDialer.connect(to.host(), to.port(), context.timeout());
         try {
             return new Http2Connection(
-                    useTls ? CheckTls.wrap(plain, to.host(), context.tls(), "h2") : plain);
+                    useTls ? OutboundTls.wrap(plain, to.host(), context.tls(), "h2") : plain);
         } catch (IOException e) {
             plain.close();
             throw e;

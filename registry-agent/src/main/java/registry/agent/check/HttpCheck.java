@@ -7,6 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import registry.agent.outbound.OutboundRequest;
 import registry.common.client.Http1RequestEncoder;
 import registry.common.net.GoUrl;
 
@@ -45,7 +46,7 @@ record HttpCheck(
         all.put("User-Agent", List.of("Consul Health Check"));
         all.put("Accept", List.of("text/plain, text/*, */*"));
         all.putAll(header);
-        // Ignore configured values for these headers. HttpCheckClient always closes the connection
+        // Ignore configured values for these headers. OutboundRequest always closes the connection
         // after one request, and sets the body length itself.
         all.remove("Connection");
         all.remove("Content-Length");
@@ -57,7 +58,7 @@ record HttpCheck(
     public CheckResult run(Context context) throws InterruptedException {
         String redactedUrl = GoUrl.withoutPassword(http);
         try {
-            HttpCheckClient.Response response = sendFollowingRedirects(context);
+            OutboundRequest.Response response = sendFollowingRedirects(context);
             String output =
                     "HTTP %s %s: %s Output: %s"
                             .formatted(verb(), redactedUrl, response.status(), response.body());
@@ -77,7 +78,7 @@ record HttpCheck(
         }
     }
 
-    private HttpCheckClient.Response sendFollowingRedirects(Context context)
+    private OutboundRequest.Response sendFollowingRedirects(Context context)
             throws IOException, InterruptedException {
         long deadline = System.nanoTime() + context.timeout().toNanos();
         GoUrl first = GoUrl.parse(http);
@@ -88,7 +89,7 @@ record HttpCheck(
         Map<String, List<String>> fields = all;
         for (int followed = 0; ; followed++) {
             var exchange =
-                    new HttpCheckClient(
+                    new OutboundRequest(
                             currentUrl,
                             verb,
                             fields,
@@ -96,7 +97,7 @@ record HttpCheck(
                             context.tls(),
                             deadline,
                             context.maxBytes());
-            HttpCheckClient.Response response = exchange.run();
+            OutboundRequest.Response response = exchange.run();
             if (disableRedirects || !response.isRedirect()) {
                 return response;
             }

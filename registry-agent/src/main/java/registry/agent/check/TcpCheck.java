@@ -3,6 +3,8 @@ package registry.agent.check;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import registry.agent.outbound.OutboundTls;
+import registry.agent.outbound.TcpDialer;
 import registry.common.net.HostPort;
 
 /**
@@ -17,7 +19,7 @@ record TcpCheck(String tcp, boolean tcpUseTls) implements Check {
             try (Socket plain =
                     TcpDialer.connect(target.host(), target.port(), context.timeout())) {
                 if (tcpUseTls) {
-                    CheckTls.wrap(plain, target.host(), context.tls()).close();
+                    OutboundTls.wrap(plain, target.host(), context.tls()).close();
                 }
             }
             return CheckResult.passing(

@@ -6,6 +6,7 @@ import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
 import java.net.SocketTimeoutException;
+import registry.agent.outbound.TcpDialer;
 import registry.common.net.HostPort;
 
 /**

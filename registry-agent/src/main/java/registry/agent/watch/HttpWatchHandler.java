@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import registry.agent.check.CheckTls;
-import registry.agent.check.HttpCheckClient;
+import registry.agent.outbound.OutboundRequest;
+import registry.agent.outbound.OutboundTls;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.net.GoUrl;
@@ -34,11 +34,11 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         String method = config.path("method").asText("POST");
         String body = new String(Json.write(result), StandardCharsets.UTF_8);
         boolean skipVerify = config.path("tls_skip_verify").asBoolean(false);
-        var tls = new CheckTls.Options(skipVerify ? ClientTls.INSECURE : ClientTls.DEFAULT, "");
+        var tls = new OutboundTls.Options(skipVerify ? ClientTls.INSECURE : ClientTls.DEFAULT, "");
         Duration timeout = GoDuration.parse(config.path("timeout").asText("10s"));
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         int status =
-                new HttpCheckClient(url, method, header, body, tls, deadlineNanos, 0).run().code();
+                new OutboundRequest(url, method, header, body, tls, deadlineNanos, 0).run().code();
         if (status < 200 || status > 299) {
             // Report only the scheme and host, because the rest of the URL may contain secrets.
             throw new IOException(

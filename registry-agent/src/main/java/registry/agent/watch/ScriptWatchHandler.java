@@ -9,12 +9,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import registry.agent.check.OutputTail;
-import registry.agent.check.ScriptCheck;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.os.DiskIo;
 import registry.common.os.HostEnvironment;
+import registry.common.os.OutputTail;
+import registry.common.os.Subprocesses;
 
 /**
  * A watch handler that runs a command for each result. The command receives compact JSON and a
@@ -83,7 +83,7 @@ public record ScriptWatchHandler(
      */
     private static String resolve(String executable) throws IOException {
         try {
-            return ScriptCheck.resolve(executable);
+            return Subprocesses.resolve(executable);
         } catch (IOException e) {
             String[] words = executable.strip().split("\\s", 2);
             throw words.length == 1

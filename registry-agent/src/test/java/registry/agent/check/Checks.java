@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import registry.agent.local.FakeServers;
+import registry.agent.outbound.OutboundTls;
 import registry.api.json.Json;
 
 /** A factory of check definitions for tests. The name of each check is the same as its ID. */
@@ -59,7 +60,7 @@ public final class Checks {
         return check(id, check -> check.put("AliasNode", node).put("AliasService", service));
     }
 
-    static Check.Context context(CheckTls.Options tls, Duration timeout, int maxBytes) {
+    static Check.Context context(OutboundTls.Options tls, Duration timeout, int maxBytes) {
         return new Check.Context(check("c", c -> {}), tls, timeout, maxBytes, new FakeServers());
     }
 

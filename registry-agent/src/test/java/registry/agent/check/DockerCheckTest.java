@@ -19,6 +19,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.agent.local.FakeServers;
+import registry.agent.outbound.OutboundTls;
 import registry.api.json.Json;
 import registry.common.tls.ClientTls;
 
@@ -76,7 +77,7 @@ class DockerCheckTest {
         var context =
                 new Check.Context(
                         definition,
-                        new CheckTls.Options(ClientTls.DEFAULT, ""),
+                        new OutboundTls.Options(ClientTls.DEFAULT, ""),
                         Duration.ofSeconds(20),
                         4096,
                         new FakeServers());

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import registry.agent.outbound.OutboundTls;
 import registry.common.tls.ClientTls;
 
 /** Runs the network checks against targets that never stop sending and never read. */
@@ -230,7 +231,7 @@ final class HostileTargetTest {
     }
 
     private static FutureTask<CheckResult> start(Check check, Duration timeout) {
-        var options = new CheckTls.Options(ClientTls.INSECURE, "");
+        var options = new OutboundTls.Options(ClientTls.INSECURE, "");
         var run = new FutureTask<>(() -> check.run(Checks.context(options, timeout, 100)));
         Thread.startVirtualThread(run);
         return run;

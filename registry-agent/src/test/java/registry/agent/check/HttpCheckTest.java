@@ -35,15 +35,20 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.outbound.OutboundRequest;
+import registry.agent.outbound.OutboundTls;
+import registry.agent.outbound.TcpDialer;
 import registry.common.net.GoUrl;
+import registry.common.net.ProxyEnvironment;
 import registry.common.tls.ClientTls;
 
 class HttpCheckTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static SSLContext selfSigned;
-    private static final CheckTls.Options VERIFY = new CheckTls.Options(ClientTls.DEFAULT, "");
-    private static final CheckTls.Options SKIP_VERIFY =
-            new CheckTls.Options(ClientTls.INSECURE, "");
+    private static final OutboundTls.Options VERIFY =
+            new OutboundTls.Options(ClientTls.DEFAULT, "");
+    private static final OutboundTls.Options SKIP_VERIFY =
+            new OutboundTls.Options(ClientTls.INSECURE, "");
     private static final Check.Context CONTEXT =
             Checks.context(VERIFY, Duration.ofSeconds(5), 4096);
 
@@ -144,7 +149,7 @@ class HttpCheckTest {
                 });
         String from = url.startsWith("/") ? base + url : url;
         HttpCheck check = check(from, "GET", Map.of(), "");
-        assertThat(TcpDialer.runRestricted(check, CONTEXT).output())
+        assertThat(TcpDialer.runRestricted(() -> check.run(CONTEXT)).output())
                 .contains("is a link-local address");
         assertThat(check.run(CONTEXT).output()).doesNotContain("link-local");
     }
@@ -568,9 +573,9 @@ class HttpCheckTest {
         }
     }
 
-    private static registry.agent.check.HttpCheckClient.Response send(
-            String url, ProxyEnvironment proxies) throws Exception {
-        return new registry.agent.check.HttpCheckClient(
+    private static OutboundRequest.Response send(String url, ProxyEnvironment proxies)
+            throws Exception {
+        return new OutboundRequest(
                         GoUrl.parse(url),
                         "GET",
                         Map.of(),

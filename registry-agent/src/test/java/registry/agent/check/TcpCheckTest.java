@@ -30,6 +30,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.outbound.OutboundTls;
+import registry.agent.outbound.TcpDialer;
 import registry.common.net.HostPort;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
@@ -114,7 +116,7 @@ class TcpCheckTest {
             assertThat(
                             check.run(
                                     Checks.context(
-                                            new CheckTls.Options(ClientTls.INSECURE, "db"),
+                                            new OutboundTls.Options(ClientTls.INSECURE, "db"),
                                             Duration.ofSeconds(10),
                                             4096)))
                     .isEqualTo(CheckResult.passing("TCP+TLS connect " + address + ": Success"));
@@ -123,7 +125,8 @@ class TcpCheckTest {
             assertThat(
                             check.run(
                                             Checks.context(
-                                                    new CheckTls.Options(ClientTls.DEFAULT, "db"),
+                                                    new OutboundTls.Options(
+                                                            ClientTls.DEFAULT, "db"),
                                                     Duration.ofSeconds(10),
                                                     4096))
                                     .status())
@@ -146,7 +149,7 @@ class TcpCheckTest {
                         }
                     });
             Thread.startVirtualThread(hello);
-            var options = new CheckTls.Options(ClientTls.INSECURE, name);
+            var options = new OutboundTls.Options(ClientTls.INSECURE, name);
 
             new TcpCheck("127.0.0.1:" + server.getLocalPort(), true)
                     .run(Checks.context(options, Duration.ofSeconds(30), 4096));
@@ -222,9 +225,9 @@ class TcpCheckTest {
     }
 
     private static long sessionCreationMillis(ServerSocket server) throws IOException {
-        var options = new CheckTls.Options(ClientTls.INSECURE, "");
+        var options = new OutboundTls.Options(ClientTls.INSECURE, "");
         try (var plain = new Socket(server.getInetAddress(), server.getLocalPort());
-                var socket = (SSLSocket) CheckTls.wrap(plain, "db.test", options)) {
+                var socket = (SSLSocket) OutboundTls.wrap(plain, "db.test", options)) {
             // The session ticket arrives before this byte.
             assertThat(socket.getInputStream().read()).isEqualTo(1);
             return socket.getSession().getCreationTime();

@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.agent.outbound;
 
 import java.io.BufferedInputStream;
 import java.io.EOFException;
@@ -18,27 +18,28 @@ import registry.common.client.Http1RequestEncoder;
 import registry.common.client.Http1Response;
 import registry.common.net.GoUrl;
 import registry.common.net.IpAddresses;
+import registry.common.net.ProxyEnvironment;
+import registry.common.os.OutputTail;
 import registry.common.util.ByteArrays;
 
 /**
- * A client that sends one HTTP/1.1 request (RFC 9112) on a new connection, with an overall
- * deadline.
+ * An HTTP/1.1 request (RFC 9112) that is sent on a new connection, with an overall deadline.
  *
  * <p>The JDK's HTTP clients are unsuitable for two reasons. They do not allow setting the {@code
  * Host} and {@code Connection} headers. They also open their own sockets, which would bypass {@link
  * TcpDialer#runRestricted}.
  */
-public record HttpCheckClient(
+public record OutboundRequest(
         GoUrl url,
         String method,
         Map<String, List<String>> header,
         String body,
-        CheckTls.Options tls,
+        OutboundTls.Options tls,
         long deadline,
         int maxBytes) {
     /**
      * The number of bytes after which the client stops reading a response body. The rest can be
-     * skipped because only the HTTP status code determines whether the check passes.
+     * skipped because only the HTTP status code determines the result.
      */
     private static final long MAX_BODY_BYTES = 1 << 20;
 
@@ -49,7 +50,7 @@ public record HttpCheckClient(
      * @param location the {@code Location} header, or an empty string
      */
     public record Response(int code, String status, String location, String body) {
-        boolean isRedirect() {
+        public boolean isRedirect() {
             return !location.isEmpty()
                     && switch (code) {
                         case 301, 302, 303, 307, 308 -> true;
@@ -67,7 +68,8 @@ public record HttpCheckClient(
         return run(ProxyEnvironment.SYSTEM);
     }
 
-    Response run(ProxyEnvironment proxies) throws IOException, InterruptedException {
+    /** Sends the request as {@link #run()} does, with the given proxy settings. */
+    public Response run(ProxyEnvironment proxies) throws IOException, InterruptedException {
         boolean secure = url.scheme().equals("https");
         if (!secure && !url.scheme().equals("http")) {
             throw new IOException("unsupported protocol scheme \"" + url.scheme() + "\"");
@@ -85,7 +87,7 @@ public record HttpCheckClient(
                         proxy == null
                                 ? TcpDialer.connect(host, url.port(), remainingTime())
                                 : connect(proxy, host, secure);
-                Socket socket = secure ? CheckTls.wrap(plain, host, tls, "http/1.1") : plain) {
+                Socket socket = secure ? OutboundTls.wrap(plain, host, tls, "http/1.1") : plain) {
             // Write on another thread, because the server may respond without reading the request.
             Thread.startVirtualThread(() -> send(socket, request));
             var in = new BufferedInputStream(socket.getInputStream(), 2048);
@@ -213,7 +215,7 @@ public record HttpCheckClient(
                 }
             } catch (IOException e) {
                 // Ignore errors while reading the body, such as a timeout on a slow stream,
-                // because only the HTTP status code determines whether the check passes.
+                // because only the HTTP status code determines the result.
             }
         }
         return new Response(code, response.status(), response.header("Location"), output.text());

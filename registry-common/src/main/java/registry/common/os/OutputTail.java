@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.common.os;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
@@ -45,7 +45,8 @@ public final class OutputTail {
                 });
     }
 
-    synchronized void write(byte[] bytes, int length) {
+    /** Appends the first {@code length} bytes. */
+    public synchronized void write(byte[] bytes, int length) {
         if (length == 0) {
             return;
         }
@@ -64,11 +65,17 @@ public final class OutputTail {
      * it.
      */
     public synchronized String text() {
-
         int start = 0;
         while (total > limit && start < Math.min(3, limit) && (last[start] & 0xC0) == 0x80) {
             start++;
         }
         return new String(last, start, last.length - start, StandardCharsets.UTF_8);
+    }
+
+    /** Returns {@link #text}, preceded by Consul's note if any bytes were discarded. */
+    public synchronized String textWithTruncationNote() {
+        return total <= limit
+                ? text()
+                : "Captured " + limit + " of " + total + " bytes\n...\n" + text();
     }
 }

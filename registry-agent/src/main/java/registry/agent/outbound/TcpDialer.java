@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.agent.outbound;
 
 import java.io.IOException;
 import java.net.ConnectException;
@@ -30,7 +30,7 @@ import registry.common.os.SystemError;
  * A helper that opens TCP connections with a timeout and reports errors in Go's wording, as Consul
  * does.
  */
-final class TcpDialer {
+public final class TcpDialer {
     /**
      * The platform threads that perform DNS lookups. Virtual threads are not used, because the
      * system resolver can block indefinitely and would pin one of the few carrier threads. Idle
@@ -71,20 +71,20 @@ final class TcpDialer {
     private TcpDialer() {}
 
     /**
-     * Runs a check in restricted mode, which protects against server-side request forgery (SSRF).
-     * In this mode, the check cannot connect to link-local or cloud metadata addresses, even
-     * through a host name or a redirect.
+     * Runs an action in restricted mode, which protects against server-side request forgery (SSRF).
+     * In this mode, the current thread cannot connect to link-local or cloud metadata addresses,
+     * even through a host name or a redirect.
      */
-    static CheckResult runRestricted(Check check, Check.Context context)
-            throws InterruptedException {
-        return ScopedValue.where(RESTRICTED, true).call(() -> check.run(context));
+    public static <T, X extends Exception> T runRestricted(ScopedValue.CallableOp<T, X> action)
+            throws X {
+        return ScopedValue.where(RESTRICTED, true).call(action);
     }
 
     /**
      * Resolves the host name and tries its addresses until one of them accepts the connection. The
-     * timeout also covers all later use of the connection, which is a {@link CheckSocket}.
+     * timeout also covers all later use of the connection, which is a {@link BoundedSocket}.
      */
-    static Socket connect(String host, int port, Duration timeout)
+    public static Socket connect(String host, int port, Duration timeout)
             throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();
         return connect(List.of(resolve("tcp", host, timeout)), port, deadline);
@@ -98,10 +98,10 @@ final class TcpDialer {
      * @param deadline the deadline as a {@link System#nanoTime} value
      * @throws IOException with the first failure, if all attempts fail
      */
-    static Socket connect(List<InetAddress> addresses, int port, long deadline)
+    public static Socket connect(List<InetAddress> addresses, int port, long deadline)
             throws IOException, InterruptedException {
         if (addresses.size() == 1) {
-            return dial(new CheckSocket(deadline), addresses.getFirst(), port);
+            return dial(new BoundedSocket(deadline), addresses.getFirst(), port);
         }
         var attempts = new ExecutorCompletionService<Socket>(Thread::startVirtualThread);
         List<Socket> sockets = new ArrayList<>();
@@ -110,7 +110,7 @@ final class TcpDialer {
             while (failures.size() < addresses.size()) {
                 if (sockets.size() < addresses.size()) {
                     InetAddress address = addresses.get(sockets.size());
-                    var socket = new CheckSocket(deadline);
+                    var socket = new BoundedSocket(deadline);
                     sockets.add(socket);
                     attempts.submit(() -> dial(socket, address, port));
                 }
@@ -131,7 +131,7 @@ final class TcpDialer {
         }
     }
 
-    private static Socket dial(CheckSocket socket, InetAddress address, int port)
+    private static Socket dial(BoundedSocket socket, InetAddress address, int port)
             throws IOException {
         try {
             socket.connect(new InetSocketAddress(address, port));
@@ -144,21 +144,21 @@ final class TcpDialer {
     }
 
     /**
-     * Resolves a host and returns the addresses that the check may connect to. The result is never
+     * Resolves a host and returns the addresses that the caller may connect to. The result is never
      * empty.
      *
      * @throws IOException if the lookup fails or all addresses are blocked
      */
-    static InetAddress[] resolve(String network, String host, Duration timeout)
+    public static InetAddress[] resolve(String network, String host, Duration timeout)
             throws IOException, InterruptedException {
         return filterAllowed(network, lookUp(network, host, timeout));
     }
 
     /**
-     * Verifies that the check may reach a host through a proxy. A name that cannot be resolved
+     * Verifies that the caller may reach a host through a proxy. A name that cannot be resolved
      * locally is allowed, because the proxy resolves it.
      *
-     * @throws IOException if the check runs in restricted mode and all addresses of the host are
+     * @throws IOException if the caller runs in restricted mode and all addresses of the host are
      *     blocked
      */
     static void checkAllowed(String host, Duration timeout)

@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.common.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,7 +6,6 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.common.net.GoUrl;
 
 /** Tests that the proxy variables are interpreted as Go interprets them. */
 class ProxyEnvironmentTest {

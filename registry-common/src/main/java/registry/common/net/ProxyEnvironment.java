@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.common.net;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -6,17 +6,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import registry.common.net.GoUrl;
-import registry.common.net.HostPort;
-import registry.common.net.IpAddresses;
-import registry.common.net.IpNetwork;
 
 /**
  * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. The rules
  * are based on Go's {@code golang.org/x/net/http/httpproxy} package.
  */
 public record ProxyEnvironment(String http, String https, List<String> noProxy) {
-    static final ProxyEnvironment SYSTEM = of(System.getenv());
+    public static final ProxyEnvironment SYSTEM = of(System.getenv());
 
     public static ProxyEnvironment of(Map<String, String> environment) {
         return new ProxyEnvironment(

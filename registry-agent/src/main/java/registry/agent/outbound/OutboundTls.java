@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.agent.outbound;
 
 import java.io.IOException;
 import java.net.Socket;
@@ -14,12 +14,12 @@ import javax.net.ssl.StandardConstants;
 import registry.common.net.IpAddresses;
 import registry.common.tls.ClientTls;
 
-/** TLS support for the connections of health checks. */
-public final class CheckTls {
-    private CheckTls() {}
+/** TLS support for the connections of health checks and watch handlers. */
+public final class OutboundTls {
+    private OutboundTls() {}
 
     /**
-     * The TLS settings of a check.
+     * The TLS settings of a connection.
      *
      * @param serverName the name to send with SNI and to verify, or an empty string to use the
      *     target host
@@ -43,7 +43,7 @@ public final class CheckTls {
      * Performs a TLS handshake on a socket from {@link TcpDialer} and returns the TLS socket. The
      * caller must close both {@code plain} and the returned socket.
      */
-    static Socket wrap(Socket plain, String host, Options options, String... protocols)
+    public static Socket wrap(Socket plain, String host, Options options, String... protocols)
             throws IOException {
         String name = options.serverName.isEmpty() ? host : options.serverName;
         preventResumption(options.tls);

@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.agent.outbound;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,8 +13,8 @@ import java.util.concurrent.TimeUnit;
 import registry.common.task.Clock;
 
 /**
- * A connection to the target of a check, which may be hostile. The limits apply below TLS and all
- * other decoding, so they hold for every protocol:
+ * A connection to the target of a check or watch handler, which may be hostile. The limits apply
+ * below TLS and all other decoding, so they hold for every protocol:
  *
  * <ol>
  *   <li>The socket is closed at its deadline. Reads and writes then throw {@link
@@ -25,7 +25,7 @@ import registry.common.task.Clock;
  *       pause one after the other, so the rate does not grow with the number of checks.
  * </ol>
  */
-final class CheckSocket extends Socket {
+final class BoundedSocket extends Socket {
     /** The size of the largest body that an HTTP check reads, plus as much for its framing. */
     private static final int MAX_INPUT_BYTES = 2 << 20;
 
@@ -40,7 +40,7 @@ final class CheckSocket extends Socket {
     private int inputBytes;
 
     /** Creates an unconnected socket whose deadline is a {@link System#nanoTime} value. */
-    CheckSocket(long deadline) {
+    BoundedSocket(long deadline) {
         this.deadline = deadline;
     }
 
@@ -123,7 +123,7 @@ final class CheckSocket extends Socket {
 
             @Override
             public void close() {
-                CheckSocket.this.close();
+                BoundedSocket.this.close();
             }
         };
     }
@@ -148,7 +148,7 @@ final class CheckSocket extends Socket {
 
             @Override
             public void close() {
-                CheckSocket.this.close();
+                BoundedSocket.this.close();
             }
         };
     }

@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.common.os;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package registry.agent.check;
+package registry.agent.outbound;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

@@ -1,0 +1,123 @@
+package registry.common.os;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalInt;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts and kills the commands that users configure. If {@code setsid} is available, a command
+ * runs in a new session, so that its whole process group can be killed.
+ */
+public final class Subprocesses {
+    private static final Logger log = LoggerFactory.getLogger(Subprocesses.class);
+    private static final File DEV_NULL = new File("/dev/null");
+
+    /**
+     * Whether {@code setsid} from util-linux is available. Without it, a timeout kills the
+     * command's descendants but misses orphaned processes.
+     */
+    private static final boolean HAS_SETSID = Files.isExecutable(Path.of("/usr/bin/setsid"));
+
+    /** How long to wait for the output pipe to close after the process has exited or was killed. */
+    private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
+
+    private Subprocesses() {}
+
+    /**
+     * Runs a command, and collects its stdout and stderr in {@code output}. A timeout or an
+     * interrupt kills the command.
+     *
+     * @return the exit status, or empty after a timeout
+     * @throws IOException if the command cannot be started
+     */
+    public static OptionalInt run(List<String> args, Duration timeout, OutputTail output)
+            throws IOException, InterruptedException {
+        Process process = DiskIo.call(() -> inNewGroup(args).redirectErrorStream(true).start());
+        Thread reader = output.read(process.getInputStream());
+        try {
+            if (!process.waitFor(timeout)) {
+                killGroup(process);
+                reader.join(OUTPUT_DRAIN_TIMEOUT);
+                return OptionalInt.empty();
+            }
+            if (!reader.join(OUTPUT_DRAIN_TIMEOUT)) {
+                // A child process still holds the output pipe open.
+                killGroup(process);
+            }
+            return OptionalInt.of(process.exitValue());
+        } catch (InterruptedException e) {
+            killGroup(process);
+            throw e;
+        }
+    }
+
+    /**
+     * Prepares a command that has no input and that {@link #killGroup} can stop.
+     *
+     * @throws IOException if {@link #resolve} fails
+     */
+    public static ProcessBuilder inNewGroup(List<String> args) throws IOException {
+        List<String> command = new ArrayList<>();
+        if (HAS_SETSID) {
+            command.add("/usr/bin/setsid");
+        }
+        command.add(resolve(args.getFirst()));
+        command.addAll(args.subList(1, args.size()));
+        return HostEnvironment.restore(new ProcessBuilder(command)).redirectInput(DEV_NULL);
+    }
+
+    /**
+     * Returns the path of an executable, searching {@code PATH} if the name contains no slash.
+     * Resolving the path in advance gives a precise error if the executable cannot be run.
+     * Otherwise, {@code setsid} would report only a generic failure.
+     *
+     * @throws IOException with Go's message if the file does not exist or is not executable
+     */
+    public static String resolve(String executable) throws IOException {
+        if (executable.contains("/")) {
+            Path path = Path.of(executable);
+            if (!Files.exists(path)) {
+                throw new IOException("fork/exec " + executable + ": no such file or directory");
+            }
+            if (Files.isDirectory(path) || !Files.isExecutable(path)) {
+                throw new IOException("fork/exec " + executable + ": permission denied");
+            }
+            return executable;
+        }
+        String path = System.getenv("PATH");
+        for (String dir : (path == null ? "" : path).split(":")) {
+            Path candidate = Path.of(dir.isEmpty() ? "." : dir, executable);
+            if (Files.isRegularFile(candidate) && Files.isExecutable(candidate)) {
+                return candidate.toString();
+            }
+        }
+        throw new IOException("exec: \"" + executable + "\": executable file not found in $PATH");
+    }
+
+    /**
+     * Kills the process and all of its descendants. Also kills its process group if {@code setsid}
+     * is available.
+     */
+    public static void killGroup(Process process) {
+        List<ProcessHandle> descendants = process.descendants().toList();
+        if (HAS_SETSID) {
+            try {
+                new ProcessBuilder("/bin/sh", "-c", "kill -9 -" + process.pid())
+                        .redirectErrorStream(true)
+                        .redirectOutput(DEV_NULL)
+                        .start();
+            } catch (IOException e) {
+                log.warn("failed to kill process group of command: error=\"{}\"", e.getMessage());
+            }
+        }
+        descendants.forEach(ProcessHandle::destroyForcibly);
+        process.destroyForcibly();
+    }
+}
