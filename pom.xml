@@ -53,20 +53,21 @@
     <error-prone.version>2.52.0</error-prone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
     <graalvm.version>25.0.2</graalvm.version>
-    <jackson.version>2.23.0</jackson.version>
-    <javalin.version>7.2.3</javalin.version>
-    <jetty.version>12.1.14</jetty.version>
+    <jackson.version>2.23.1</jackson.version>
+    <javalin.version>7.2.4</javalin.version>
+    <jetty.version>12.1.16</jetty.version>
     <jgroups.version>5.5.7.Final</jgroups.version>
     <jraft.version>1.4.1</jraft.version>
     <json-schema-validator.version>1.5.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
-    <logback.version>1.6.6</logback.version>
+    <logback.version>1.6.10</logback.version>
     <nullaway.version>0.14.3</nullaway.version>
     <pcollections.version>5.0.0</pcollections.version>
+    <!-- Later versions warn about the generated code of JRaft. See ADR 7. -->
     <protobuf.version>3.25.5</protobuf.version>
-    <aws-sdk.version>2.59.7</aws-sdk.version>
-    <httpcore.version>5.4.3</httpcore.version>
+    <aws-sdk.version>2.59.16</aws-sdk.version>
+    <httpcore.version>5.4.4</httpcore.version>
     <msgpack.version>0.9.12</msgpack.version>
     <nimbus-jose-jwt.version>10.10</nimbus-jose-jwt.version>
     <re2j.version>1.8</re2j.version>
