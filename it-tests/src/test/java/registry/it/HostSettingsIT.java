@@ -4,13 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
+import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -94,36 +98,112 @@ final class HostSettingsIT {
             throws Exception {
         Certificates certificates = Certificates.in(directory);
         int port = Ports.free(1)[0];
-        String command =
-                "openssl s_server -accept 127.0.0.1:%d -%s -cipher ALL:@SECLEVEL=0 -www -cert %s -key %s"
-                        .formatted(port, protocol, certificates.agent(), certificates.agentKey());
-        Process provider = new ProcessBuilder(command.split(" ")).start();
+        Process provider = startTlsServer(certificates, port, "-www -" + protocol);
         try (AgentProcess agent =
-                AgentProcess.agent()
-                        .denyByDefault("initial_management", UUID.randomUUID().toString())
+                agentWithAcls()
                         .environment("SSL_CERT_FILE", hostHasCa ? certificates.ca().toString() : "")
                         .start()) {
-            assertThat(provider.inputReader().lines().anyMatch("ACCEPT"::equals)).isTrue();
-            var config =
-                    Map.of(
-                            "JWKSURL",
-                            "https://127.0.0.1:" + port + "/",
-                            "JWKSCACert",
-                            methodHasCa ? Files.readString(certificates.ca()) : "");
-            byte[] method = Json.write(Map.of("Name", "old", "Type", "jwt", "Config", config));
-            assertThat(agent.client().put("/v1/acl/auth-method", method, WAIT_TIMEOUT).isOk())
-                    .isTrue();
-
-            // The header is {"alg":"RS256"}. The login fetches the keys to check the signature.
-            String jwt = "eyJhbGciOiJSUzI1NiJ9.e30.c2ln";
-            byte[] login = Json.write(Map.of("AuthMethod", "old", "BearerToken", jwt));
-            agent.client().send("POST", "/v1/acl/login", login, WAIT_TIMEOUT);
-
-            await().until(() -> agent.log().contains("failed to fetch JWKS"));
-            assertThat(agent.log()).contains(error);
+            String url = "https://127.0.0.1:" + port + "/";
+            String ca = methodHasCa ? Files.readString(certificates.ca()) : "";
+            assertThat(jwksFailure(agent, url, ca)).contains(error);
+            if (hostHasCa) {
+                // JWKSCACert replaces the host's CAs. This certificate has not signed the server's.
+                String other = Files.readString(certificates.cli());
+                assertThat(jwksFailure(agent, url, other)).contains("SSLHandshakeException");
+            }
         } finally {
             provider.destroyForcibly().waitFor();
         }
+    }
+
+    /**
+     * The addresses are multicast addresses, to which a direct TCP connection fails without a
+     * packet.
+     */
+    @Test
+    void jwksDownloadUsesProxyUnlessExemptAndFollowsNoRedirect() throws Exception {
+        HttpServer proxy = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        Set<String> requested = ConcurrentHashMap.newKeySet();
+        proxy.createContext(
+                "/",
+                exchange -> {
+                    requested.add(exchange.getRequestURI().toString());
+                    exchange.getResponseHeaders().add("Location", "/moved");
+                    exchange.sendResponseHeaders(302, -1);
+                    exchange.close();
+                });
+        proxy.start();
+        try (AgentProcess agent =
+                agentWithAcls()
+                        .environment("HTTP_PROXY", "127.0.0.1:" + proxy.getAddress().getPort())
+                        .environment("NO_PROXY", "224.0.0.2")
+                        .start()) {
+            assertThat(jwksFailure(agent, "http://224.0.0.1/keys", "")).contains("status 302");
+            assertThat(jwksFailure(agent, "http://224.0.0.2/keys", ""))
+                    .contains("ConnectException");
+            assertThat(requested).containsExactly("http://224.0.0.1/keys");
+        } finally {
+            proxy.stop(0);
+        }
+    }
+
+    /** The server reverses each line of a request, which makes an invalid response. */
+    @ParameterizedTest
+    @CsvSource({"tls1, protocol_version", "tls1_2, 1.1/PTTH"})
+    void cloudLookupRequiresTls12(String protocol, String error) throws Exception {
+        Certificates certificates = Certificates.in(directory);
+        int port = Ports.free(1)[0];
+        String entry =
+                "provider=aws tag_key=role region=r access_key_id=KEY secret_access_key=SECRET "
+                        + "endpoint=https://127.0.0.1:"
+                        + port;
+        List<String> command =
+                List.of(
+                        Launcher.registry().toString(),
+                        "validate",
+                        "-from-consul",
+                        "-bind=127.0.0.1",
+                        "-data-dir=" + directory.resolve("data"),
+                        "-retry-join=" + entry);
+        Process api = startTlsServer(certificates, port, "-rev -" + protocol);
+        try {
+            var environment = Map.of("SSL_CERT_FILE", certificates.ca().toString());
+            assertThat(Launcher.run(command, environment, "").all()).contains(error);
+        } finally {
+            api.destroyForcibly().waitFor();
+        }
+    }
+
+    private static AgentProcess.Builder agentWithAcls() {
+        return AgentProcess.agent()
+                .denyByDefault("initial_management", UUID.randomUUID().toString());
+    }
+
+    private static Process startTlsServer(Certificates certificates, int port, String options)
+            throws IOException {
+        String command =
+                "openssl s_server -accept 127.0.0.1:%d %s -cipher ALL:@SECLEVEL=0 -cert %s -key %s"
+                        .formatted(port, options, certificates.agent(), certificates.agentKey());
+        Process server = new ProcessBuilder(command.split(" ")).start();
+        assertThat(server.inputReader().lines().anyMatch("ACCEPT"::equals)).isTrue();
+        return server;
+    }
+
+    /** Creates an auth method, and returns the log line that says why its keys were not loaded. */
+    private static String jwksFailure(AgentProcess agent, String url, String ca) throws Exception {
+        String name = UUID.randomUUID().toString();
+        var config = Map.of("JWKSURL", url, "JWKSCACert", ca);
+        byte[] method = Json.write(Map.of("Name", name, "Type", "jwt", "Config", config));
+        assertThat(agent.client().put("/v1/acl/auth-method", method, WAIT_TIMEOUT).isOk()).isTrue();
+
+        // The header is {"alg":"RS256"}. The login fetches the keys to check the signature.
+        String jwt = "eyJhbGciOiJSUzI1NiJ9.e30.c2ln";
+        byte[] login = Json.write(Map.of("AuthMethod", name, "BearerToken", jwt));
+        agent.client().send("POST", "/v1/acl/login", login, WAIT_TIMEOUT);
+
+        String failure = "failed to fetch JWKS: auth_method=" + name;
+        await().until(() -> agent.log().contains(failure));
+        return agent.log().lines().filter(line -> line.contains(failure)).findFirst().orElseThrow();
     }
 
     /**

@@ -7,31 +7,27 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.ConnectException;
-import java.net.InetSocketAddress;
-import java.net.ProxySelector;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import javax.net.ssl.SSLContext;
 import registry.api.json.Json;
-import registry.common.net.GoUrl;
+import registry.common.client.JdkHttpClients;
 import registry.common.net.ProxyEnvironment;
 import registry.common.tls.ClientTls;
 
 /**
- * An HTTP client for one lookup at a metadata service or a cloud API. It follows no redirects,
- * because its requests contain credentials. This class is thread-safe.
+ * An HTTP client for one lookup at a metadata service or a cloud API. This class is thread-safe.
  */
 final class CloudClient implements AutoCloseable {
-    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_STREAMED_BYTES = 64 << 20;
 
     /** Enough for a page of 500 Compute Engine instances with all possible tags and labels. */
@@ -49,31 +45,23 @@ final class CloudClient implements AutoCloseable {
         Optional<String> read(Optional<String> token) throws IOException, InterruptedException;
     }
 
-    private CloudClient(ProxySelector proxy, List<String> secrets) throws IOException {
+    private CloudClient(HttpClient client, List<String> secrets) {
+        this.client = client;
         this.secrets = secrets;
-        client =
-                HttpClient.newBuilder()
-                        .version(HttpClient.Version.HTTP_1_1)
-                        .connectTimeout(CONNECT_TIMEOUT)
-                        .sslContext(ClientTls.DEFAULT.load().context())
-                        .proxy(proxy)
-                        .build();
     }
 
     /** Returns a client that uses no proxy, which would reach its own host's metadata service. */
     static CloudClient forMetadata() throws IOException {
-        return new CloudClient(HttpClient.Builder.NO_PROXY, List.of());
+        return new CloudClient(
+                JdkHttpClients.direct(ClientTls.DEFAULT.load().context()), List.of());
     }
 
     /** Returns a client that uses the environment's proxy, and hides the secrets in its errors. */
     static CloudClient forApi(URI api, Map<String, String> environment, List<String> secrets)
             throws IOException {
-        GoUrl proxy = ProxyEnvironment.of(environment).proxyFor(GoUrl.parse(api.toString()));
+        SSLContext tls = ClientTls.DEFAULT.load().context();
         return new CloudClient(
-                proxy == null
-                        ? HttpClient.Builder.NO_PROXY
-                        : ProxySelector.of(new InetSocketAddress(proxy.host(), proxy.port())),
-                secrets);
+                JdkHttpClients.forServer(api, tls, ProxyEnvironment.of(environment)), secrets);
     }
 
     /** Returns an environment variable unless it is empty. */

@@ -126,6 +126,19 @@ class CloudProvidersTest {
         assertThat(cloud.requestedPaths).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"AWS", "GCE"})
+    void neverReachesMetadataServiceThroughProxy(String entry) {
+        // A loopback address would bypass any proxy. TCP to a multicast address fails without a
+        // packet.
+        environment.put("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://224.0.0.1");
+        environment.put("GCE_METADATA_HOST", "224.0.0.1");
+        environment.put("HTTP_PROXY", cloud.address());
+
+        assertThatThrownBy(() -> lookUp(entry)).hasMessageContaining("224.0.0.1");
+        assertThat(cloud.requestedPaths).isEmpty();
+    }
+
     @Test
     void reachesApiThroughProxy() throws Exception {
         environment.put("HTTP_PROXY", cloud.address());

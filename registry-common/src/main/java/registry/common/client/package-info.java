@@ -1,4 +1,4 @@
-/** A minimal client for the HTTP API. */
+/** A minimal client for the HTTP API, and the factory of the JDK's HTTP clients. */
 @NullMarked
 package registry.common.client;
 

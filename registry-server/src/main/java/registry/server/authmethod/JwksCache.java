@@ -26,15 +26,15 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.common.client.JdkHttpClients;
 import registry.common.net.GoUrl;
+import registry.common.net.ProxyEnvironment;
 import registry.common.task.Clock;
-import registry.common.tls.CipherSuites;
 import registry.common.tls.TlsFiles;
 
 /**
@@ -177,7 +177,6 @@ final class JwksCache {
         }
     }
 
-    /** Downloads the key set. Redirects are not followed. */
     private String download()
             throws IOException,
                     GeneralSecurityException,
@@ -185,15 +184,8 @@ final class JwksCache {
                     ExecutionException,
                     TimeoutException {
         var request = HttpRequest.newBuilder(URI.create(method.config().jwksUrl())).build();
-        SSLContext context = sslContext();
-        SSLParameters parameters = context.getDefaultSSLParameters();
-        CipherSuites.disableLegacyTls(context, parameters);
         HttpClient client =
-                HttpClient.newBuilder()
-                        .version(HttpClient.Version.HTTP_1_1)
-                        .sslContext(context)
-                        .sslParameters(parameters)
-                        .build();
+                JdkHttpClients.forServer(request.uri(), sslContext(), ProxyEnvironment.SYSTEM);
         try {
             HttpResponse<String> response =
                     client.sendAsync(
