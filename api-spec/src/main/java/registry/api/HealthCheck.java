@@ -45,7 +45,8 @@ public record HealthCheck(
 
     /**
      * The output of a check whose passing or warning result dates from before its node failed, left
-     * or rebooted.
+     * or rebooted. The text is the only mark of such a result on the wire and on disk, so it must
+     * not change.
      */
     public static final String OUTDATED_OUTPUT =
             "The node has failed, left or rebooted since the last result. Waiting for a new result.";
@@ -64,6 +65,16 @@ public record HealthCheck(
     @JsonIgnore
     public boolean isMaintenance() {
         return isMaintenance(checkId);
+    }
+
+    /** Returns whether this check is {@linkplain #OUTDATED_OUTPUT waiting for a new result}. */
+    @JsonIgnore
+    public boolean isOutdated() {
+        return marksOutdatedResult(output);
+    }
+
+    public static boolean marksOutdatedResult(String output) {
+        return output.equals(OUTDATED_OUTPUT);
     }
 
     /** Returns whether the ID, ignoring case, is that of the liveness or node maintenance check. */

@@ -30,6 +30,8 @@ import registry.api.json.Json;
  * status 400, and their messages start with {@code Request decode failed:}.
  */
 public final class RequestBodyDecoder {
+    private static final String ERROR_PREFIX = "Request decode failed: ";
+
     /**
      * The maximum number of JSON tokens in a body. The limit bounds memory use, because each token
      * can cause the allocation of an object with dozens of fields. Legitimate requests stay far
@@ -84,7 +86,18 @@ public final class RequestBodyDecoder {
     }
 
     static ApiException decodeError(String text) {
-        return ApiException.badRequest("Request decode failed: " + text);
+        return ApiException.badRequest(ERROR_PREFIX + text);
+    }
+
+    /**
+     * Replaces the prefix of a decoding error, for an endpoint where Consul has another one.
+     * Returns any other error unchanged.
+     */
+    public static ApiException withErrorPrefix(String prefix, ApiException error) {
+        return error.text().startsWith(ERROR_PREFIX)
+                ? new ApiException(
+                        error.kind(), prefix + error.text().substring(ERROR_PREFIX.length()), error)
+                : error;
     }
 
     private static JsonFactory factory() {

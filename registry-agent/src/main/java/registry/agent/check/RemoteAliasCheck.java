@@ -87,9 +87,7 @@ final class RemoteAliasCheck implements Check {
                         .filter(check -> AliasCheck.affects(check, service))
                         .filter(check -> check.status().equals(HealthCheck.CRITICAL))
                         .toList();
-        return !critical.isEmpty()
-                && critical.stream()
-                        .allMatch(check -> check.output().equals(HealthCheck.OUTDATED_OUTPUT));
+        return !critical.isEmpty() && critical.stream().allMatch(HealthCheck::isOutdated);
     }
 
     private static boolean isRegistered(byte[] nodeServices, String service) {

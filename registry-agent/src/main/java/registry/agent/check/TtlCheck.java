@@ -11,7 +11,7 @@ import registry.common.task.Clock;
  */
 public final class TtlCheck implements CheckScheduler.Job {
     /** The prefix of the output of a check whose TTL has expired. */
-    public static final String EXPIRED_OUTPUT = "TTL expired";
+    private static final String EXPIRED_OUTPUT = "TTL expired";
 
     private final Duration ttl;
     private final Clock clock;
@@ -50,6 +50,14 @@ public final class TtlCheck implements CheckScheduler.Job {
                 lastOutput.isEmpty()
                         ? EXPIRED_OUTPUT
                         : EXPIRED_OUTPUT + " (last output before timeout follows): " + lastOutput);
+    }
+
+    /**
+     * Returns whether an output is that of {@link #expiredResult}. A stored result has no other
+     * mark of an expiry.
+     */
+    public static boolean reportsExpiry(String output) {
+        return output.startsWith(EXPIRED_OUTPUT);
     }
 
     /** Restarts the TTL. */

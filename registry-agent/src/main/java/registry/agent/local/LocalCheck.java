@@ -198,7 +198,7 @@ final class LocalCheck {
                 && belongsTo(inCatalog.serviceId())
                 && !view.status().equals(HealthCheck.CRITICAL)
                 && !inCatalog.status().equals(HealthCheck.PASSING)
-                && !inCatalog.output().equals(HealthCheck.OUTDATED_OUTPUT)
+                && !inCatalog.isOutdated()
                 && since != null
                 && since.toEpochMilli() > resultMillis;
     }
@@ -210,7 +210,7 @@ final class LocalCheck {
     boolean predatesFailure(HealthCheck inCatalog) {
         Instant failure = inCatalog.since();
         return inCatalog.status().equals(HealthCheck.CRITICAL)
-                && inCatalog.output().equals(HealthCheck.OUTDATED_OUTPUT)
+                && inCatalog.isOutdated()
                 && !view.type().equals("alias")
                 && failure != null
                 && failure.toEpochMilli() > resultMillis;
@@ -246,7 +246,7 @@ final class LocalCheck {
             ttl.reset();
         }
         HealthCheck before = view;
-        boolean first = !hasResult || before.output().equals(HealthCheck.OUTDATED_OUTPUT);
+        boolean first = !hasResult || before.isOutdated();
         hasResult = true;
         restored = false;
         resultMillis = clock.now().toEpochMilli();

@@ -268,7 +268,7 @@ final class LocalChecks implements AutoCloseable {
                     HealthCheck view = localTables.withLock(() -> check.view);
                     boolean hasExpiredBefore =
                             view.status().equals(HealthCheck.CRITICAL)
-                                    && view.output().startsWith(TtlCheck.EXPIRED_OUTPUT);
+                                    && TtlCheck.reportsExpiry(view.output());
                     updateStatus(
                             check,
                             hasExpiredBefore
@@ -321,7 +321,7 @@ final class LocalChecks implements AutoCloseable {
         Set<String> current = new TreeSet<>(LocalTables.ID_ORDER);
         if (inCatalog.stream().noneMatch(LocalChecks::isFailedSerfHealth)) {
             inCatalog.stream()
-                    .filter(check -> !check.output().equals(HealthCheck.OUTDATED_OUTPUT))
+                    .filter(check -> !check.isOutdated())
                     .forEach(check -> current.add(check.checkId()));
         }
         int outdated = 0;
@@ -406,7 +406,7 @@ final class LocalChecks implements AutoCloseable {
             return null;
         }
         // The servers and remote aliases recognize an outdated result by its output.
-        boolean isOutdated = result.output().equals(HealthCheck.OUTDATED_OUTPUT);
+        boolean isOutdated = HealthCheck.marksOutdatedResult(result.output());
         String output = discardOutput && !isOutdated ? "" : result.output();
         long maxChars = (long) scheduler.outputMaxSize(check.definition) + OUTPUT_MARGIN_CHARS;
 

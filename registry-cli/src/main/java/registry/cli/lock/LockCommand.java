@@ -33,14 +33,23 @@ public final class LockCommand {
     private static final int CHILD_FAILED = 2;
     private static final String EXIT_TRAPS =
             "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM; ";
-    private static final String LOCK_LOST_MESSAGE = "Lock lost, killing child";
-    private static final String RENEWAL_OVERDUE_MESSAGE =
-            ("The session was not renewed for %d s, so another client might acquire "
-                            + "the lock. Killing the child process.")
-                    .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds());
+
+    private enum StopReason {
+        LOCK_LOST("Lock lost, killing child"),
+        RENEWAL_OVERDUE(
+                ("The session was not renewed for %d s, so another client might acquire "
+                                + "the lock. Killing the child process.")
+                        .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds()));
+
+        final String message;
+
+        StopReason(String message) {
+            this.message = message;
+        }
+    }
 
     /** The reason for terminating the child early, or null if there is none. */
-    private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
+    private final AtomicReference<@Nullable StopReason> reason = new AtomicReference<>();
 
     private static final Duration NO_TIMEOUT = Duration.ofNanos(Long.MAX_VALUE);
 
@@ -90,7 +99,7 @@ public final class LockCommand {
             acquire(lock, timeout.isZero() ? NO_TIMEOUT : timeout);
             int status = withLock(lock, session, child);
             shutdown.beginCleanup();
-            if (!RENEWAL_OVERDUE_MESSAGE.equals(reason.get())) {
+            if (reason.get() != StopReason.RENEWAL_OVERDUE) {
                 lock.release();
                 printVerbose(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
             }
@@ -203,8 +212,8 @@ public final class LockCommand {
         }
         List<Thread> watches =
                 List.of(
-                        terminateAfter(lock::awaitLoss, LOCK_LOST_MESSAGE),
-                        terminateAfter(session::awaitRenewalOverdue, RENEWAL_OVERDUE_MESSAGE));
+                        terminateAfter(lock::awaitLoss, StopReason.LOCK_LOST),
+                        terminateAfter(session::awaitRenewalOverdue, StopReason.RENEWAL_OVERDUE));
         try {
             int status = child.waitFor();
             printVerbose("Child terminated, releasing lock");
@@ -215,11 +224,11 @@ public final class LockCommand {
             terminal.printError("Error running handler: exit status " + status);
             return CHILD_FAILED;
         } catch (InterruptedException e) {
-            String cause = reason.get();
+            StopReason cause = reason.get();
             if (cause == null) {
                 printVerbose("Shutdown triggered, killing child");
             } else {
-                terminal.printError(cause);
+                terminal.printError(cause.message);
             }
             terminate(child);
             return 0;
@@ -238,7 +247,7 @@ public final class LockCommand {
      * Starts a thread that triggers termination of the child process when {@code wait} returns.
      * Interrupting the new thread cancels the wait and leaves the child running.
      */
-    private Thread terminateAfter(Wait wait, String cause) {
+    private Thread terminateAfter(Wait wait, StopReason cause) {
         return Thread.startVirtualThread(() -> {
             try {
                 wait.run();

@@ -199,7 +199,7 @@ public final class HclParser {
                     yield NODES.nullNode();
                 }
                 throw word.isEmpty()
-                        ? unexpected("a value")
+                        ? unexpected("a value", /* suggestQuotes= */ true)
                         : syntaxError(
                                 start,
                                 "found a word, expected a value; strings must be in double quotes");
@@ -419,6 +419,11 @@ public final class HclParser {
 
     /** Returns the error for an unexpected token at the current position. */
     private SyntaxException unexpected(String expected) throws SyntaxException {
+        return unexpected(expected, /* suggestQuotes= */ peek() == '\'');
+    }
+
+    private SyntaxException unexpected(String expected, boolean suggestQuotes)
+            throws SyntaxException {
         int first = peek();
         int start = position;
         String word = take(WORD);
@@ -432,10 +437,7 @@ public final class HclParser {
             word = "'" + (char) first + "'";
         } else {
             String found = Character.toString(source.codePointAt(position));
-            String hint =
-                    first == '\'' || expected.equals("a value")
-                            ? "; strings must be in double quotes"
-                            : "";
+            String hint = suggestQuotes ? "; strings must be in double quotes" : "";
             return syntaxError(start, "found \"" + found + "\", expected " + expected + hint);
         }
         return syntaxError(start, "found " + word + ", expected " + expected);

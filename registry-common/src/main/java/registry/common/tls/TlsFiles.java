@@ -40,9 +40,6 @@ import registry.common.os.DurableFiles;
 public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nullable TlsFile key) {
     public static final TlsFiles NONE = new TlsFiles(null, null, null);
 
-    /** The {@link TlsFile#option} of the system's CAs. */
-    static final String SYSTEM_CAS = "system CA certificates";
-
     /** The locations of the system's CA bundle on Debian, Red Hat and SUSE. */
     private static final List<String> SYSTEM_CA_BUNDLES =
             List.of(
@@ -151,7 +148,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
                         .map(Path::of)
                         .filter(Files::isReadable)
                         .findFirst()
-                        .map(path -> new TlsFiles(new TlsFile(SYSTEM_CAS, path), certificate, key))
+                        .map(path -> new TlsFiles(TlsFile.systemCas(path), certificate, key))
                         .orElse(this);
     }
 
@@ -326,8 +323,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         var files = new ArrayList<Path>();
         for (Path entry : entries) {
             if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)) {
-                // Go and OpenSSL do not trust the subdirectories of SSL_CERT_DIR.
-                if (!ca.option().equals(SYSTEM_CAS)) {
+                if (ca.isRecursive()) {
                     files.addAll(filesUnder(ca, entry));
                 }
             } else if (Files.isRegularFile(entry)

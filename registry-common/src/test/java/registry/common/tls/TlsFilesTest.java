@@ -76,7 +76,7 @@ class TlsFilesTest {
 
         openSsl.concatenate("cas/a/b/root.pem", "root");
         assertAuthorityIsRoot(files);
-        var system = new TlsFiles(new TlsFile(TlsFiles.SYSTEM_CAS, link), null, null);
+        var system = new TlsFiles(TlsFile.systemCas(link), null, null);
         assertThatThrownBy(system::paths).hasMessageContaining("the directory contains no");
 
         Files.writeString(

@@ -63,13 +63,8 @@ public final class AclRequestParser {
         try {
             return RequestBodyDecoder.readOptional(request.body(), reader);
         } catch (ApiException e) {
-            throw new ApiException(
-                    e.kind(),
-                    e.text()
-                            .replaceFirst(
-                                    "^Request decode failed",
-                                    "Bad request: " + kind + " decoding failed"),
-                    e);
+            throw RequestBodyDecoder.withErrorPrefix(
+                    "Bad request: " + kind + " decoding failed: ", e);
         }
     }
 

@@ -93,7 +93,7 @@ final class CascadingDeletes {
      */
     private static boolean isOutdated(Tx tx, HealthCheck check) {
         HealthCheck serf = CatalogTable.check(tx, check.node(), HealthCheck.SERF_HEALTH);
-        return check.output().equals(HealthCheck.OUTDATED_OUTPUT)
+        return check.isOutdated()
                 && serf != null
                 && (serf.modifyIndex() == tx.index() || serf.status().equals(HealthCheck.CRITICAL));
     }

@@ -51,9 +51,7 @@ record TxnRoutes(ForwardingHandler forwarder, AgentConfig config) {
             return RequestBodyDecoder.readList(
                     request.body(), Txn.Op.class, RequestLimits::checkTxnOps);
         } catch (ApiException e) {
-            throw new ApiException(
-                    e.kind(),
-                    e.text().replaceFirst("^Request decode failed: ", "Failed to parse body: "));
+            throw RequestBodyDecoder.withErrorPrefix("Failed to parse body: ", e);
         }
     }
 }
