@@ -17,6 +17,7 @@ import registry.cli.terminal.TextTable;
 import registry.common.cli.Flags;
 import registry.common.cli.SpellingSuggestions;
 import registry.common.client.UrlQuery;
+import registry.common.net.IpAddresses;
 
 /** The {@code registry services list} command, which Consul does not have. */
 public final class ServiceListCommand {
@@ -56,10 +57,7 @@ public final class ServiceListCommand {
         }
 
         String endpoint() {
-            if (port == 0) {
-                return address;
-            }
-            return (address.contains(":") ? "[" + address + "]" : address) + ":" + port;
+            return port == 0 ? address : IpAddresses.withPort(address, port);
         }
     }
 

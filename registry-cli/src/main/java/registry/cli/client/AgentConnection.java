@@ -32,6 +32,7 @@ import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.GoUrl;
+import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 import registry.common.os.SystemError;
 import registry.common.tls.ClientTls;
@@ -427,8 +428,7 @@ public final class AgentConnection implements AutoCloseable {
 
     private static String resolveAddress(String host) {
         try {
-            String address = InetAddress.getByName(host).getHostAddress();
-            return address.contains(":") ? "[" + address + "]" : address;
+            return IpAddresses.bracketIfV6(InetAddress.getByName(host).getHostAddress());
         } catch (UnknownHostException e) {
             return host;
         }

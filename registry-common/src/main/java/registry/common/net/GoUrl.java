@@ -210,8 +210,7 @@ public record GoUrl(
     /** Converts this URL to a {@link URI} without the user information and the query. */
     public URI toUri() {
         String host = host();
-        String uriHost =
-                host.contains(":") ? "[" + host + "]" : host.isEmpty() ? "localhost" : host;
+        String uriHost = host.isEmpty() ? "localhost" : IpAddresses.bracketIfV6(host);
         String port = part(2).isEmpty() ? "" : ":" + part(2);
         try {
             return URI.create(scheme + "://" + uriHost + port + path);

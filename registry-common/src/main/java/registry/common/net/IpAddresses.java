@@ -64,7 +64,12 @@ public final class IpAddresses {
 
     /** Joins a host and a port. An IPv6 address is enclosed in brackets. */
     public static String withPort(String host, int port) {
-        return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port;
+        return bracketIfV6(host) + ":" + port;
+    }
+
+    /** Encloses an IPv6 address in brackets, as in a URL. Returns any other host unchanged. */
+    public static String bracketIfV6(String host) {
+        return host.contains(":") ? "[" + host + "]" : host;
     }
 
     /**

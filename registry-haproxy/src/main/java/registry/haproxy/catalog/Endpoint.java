@@ -1,9 +1,9 @@
 package registry.haproxy.catalog;
 
-import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import registry.common.net.IpAddresses;
 
 /**
  * An IP address and port that HAProxy connects to. Its text form is built from numbers only, so it
@@ -43,8 +43,6 @@ public record Endpoint(InetAddress address, int port) {
      */
     @Override
     public String toString() {
-        return address instanceof Inet6Address
-                ? "[" + addressText() + "]:" + port
-                : addressText() + ":" + port;
+        return IpAddresses.withPort(addressText(), port);
     }
 }
