@@ -63,7 +63,7 @@ final class MonitorIT {
                         .contains("Z [INFO]  agent: reloaded");
                 agent.signal("TERM");
                 String all = String.join("\n", lines.lines().toList());
-                assertThat(all).contains("Remote side ended the monitor!");
+                assertThat(all).contains("The agent closed the log stream.");
                 assertThat(monitor.waitFor(WAIT_TIMEOUT)).isTrue();
                 assertThat(monitor.exitValue()).isZero();
             } finally {

@@ -237,7 +237,7 @@ record ConfigBinder(
         throwIf(name.isEmpty(), "node_name cannot be empty");
         if (!DefinitionValidator.isDnsName(name)) {
             warnings.accept(
-                    "Node name \"%s\" will not be discoverable via DNS due to invalid characters. Valid characters include all alpha-numerics and dashes."
+                    "node_name \"%s\" is not a DNS label, so DNS lookups of this node may fail; use at most 63 letters, digits and hyphens"
                             .formatted(name));
         }
         return name;
@@ -364,7 +364,7 @@ record ConfigBinder(
         int size = settings.getInt("check_output_max_size");
         throwIf(
                 size < 1,
-                "check_output_max_size must be positive, to discard check output use the discard_check_output flag");
+                "check_output_max_size must be at least 1; set discard_check_output to store no output");
         return size;
     }
 

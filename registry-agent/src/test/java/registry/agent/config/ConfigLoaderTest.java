@@ -170,6 +170,17 @@ class ConfigLoaderTest {
     }
 
     @Test
+    void warnsAboutNodeNameThatIsNoDnsLabel() throws ConfigException {
+        sources.file("a.json", "{\"node_name\": \"web-1\"}");
+        assertThat(sources.warnings()).isEmpty();
+        sources.file("b.json", "{\"node_name\": \"web 1\"}");
+        assertThat(sources.warnings())
+                .singleElement()
+                .asString()
+                .startsWith("node_name \"web 1\" is not a DNS label");
+    }
+
+    @Test
     void skipsUnknownExtensionsWithConsulWarning() throws ConfigException {
         sources.write("d/30.txt", "no").path("d");
         assertThat(
@@ -634,7 +645,7 @@ class ConfigLoaderTest {
                 "{\"reconnect_timeout\": \"10ms\"} | reconnect_timeout must be >= 1s, is 10ms",
                 "{\"session_ttl_min\": \"999ms\"} | session_ttl_min must be >= 1s, is 999ms",
                 "{\"log_level\": \"loud\"} | Invalid log level: loud. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR",
-                "{\"check_output_max_size\": 0} | check_output_max_size must be positive, to discard check output use the discard_check_output flag",
+                "{\"check_output_max_size\": 0} | check_output_max_size must be at least 1; set discard_check_output to store no output",
                 "{\"http_config\": {\"allow_write_http_from\": [\"x\"]}} | http_config.allow_write_http_from: invalid CIDR address: x",
                 "{\"encrypt\": \"AAECAwQF\"} | encrypt has invalid key: key size must be 16, 24 or 32 bytes",
                 "{\"serf_lan_allowed_cidrs\": [\"10.0.0.0/40\"]} | serf_lan_allowed_cidrs: invalid CIDR address: 10.0.0.0/40",

@@ -63,8 +63,7 @@ public final class LocalAgentCommands {
         var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
         StopSignals.exitSuccessfully();
         agent.follow("Error starting monitor", "/v1/agent/monitor", urlQuery, out);
-        terminal.printError(
-                "Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
+        terminal.printError("The agent closed the log stream. Check whether it is still running.");
     }
 
     public static void maintain(Flags flags, Terminal terminal, AgentConnection agent) {
