@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -14,6 +15,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.HaproxyMain;
 import registry.haproxy.RealHaproxy;
+import registry.haproxy.render.ConfigRenderer;
+import registry.haproxy.render.Rendering;
 
 @Tag("verify")
 class ConfigTemplateTest {
@@ -131,5 +134,8 @@ class ConfigTemplateTest {
         // A service that the template does not mention gets a generated backend.
         Files.writeString(configFile, Files.readString(configFile) + "  more: {bind: ':1'}\n");
         assertThat(HaproxyMain.execute("check", "-config", configFile.toString())).isZero();
+        var renderer = new ConfigRenderer(ConfigReader.read(configFile));
+        assertThat(Rendering.render(renderer, 1, Map.of()).lines())
+                .containsOnlyOnce("backend web", "backend db", "backend more");
     }
 }
