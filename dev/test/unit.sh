@@ -26,4 +26,11 @@ fi
 case $modules in
 *consul-data* | *scenario-tests*) class='*' ;;
 esac
-exec "$@" -Punit -pl "$modules" -am test -Dtest="$test" -Dunit.class="$class"
+reports=$PWD/target/unit-reports
+rm -rf "$reports"
+"$@" -Punit -pl "$modules" -am test -Dtest="$test" -Dunit.class="$class" -Dregistry.reports="$reports"
+# Maven cannot check this, because the selection leaves most modules without tests.
+if ! grep -qs '<testcase' "$reports"/*/TEST-*.xml; then
+    echo "No test matches \"$test\". Check the name of the method." >&2
+    exit 2
+fi
