@@ -160,7 +160,8 @@ jobs:
           if [ -n "$tag" ]; then
             gh release download "$tag" --pattern '*.cdx.json' --output sbom.cdx.json
           else
-            sudo apt-get update && sudo apt-get install -y jq maven rpm
+            sudo apt-get update
+            sudo apt-get install -y jq maven rpm
             make release AOT=no
             cp target/release/*.cdx.json sbom.cdx.json
           fi

@@ -89,7 +89,7 @@ test_moto() {
         terminate $host
     done
     check "$ENTRY" | tr -s ' \n' ' ' | grep "found no addresses" || fail "the lookup found a terminated or untagged instance"
-    grep -rlF -e "$key" -e "$id" "$DIR"/n* && fail "a log or a data directory contains the access key"
+    grep -rqF -e "$key" -e "$id" "$DIR"/n* && fail "a log or a data directory contains the access key"
     echo "signatures and permissions, replacement of three servers, return of a client agent"
 }
 
