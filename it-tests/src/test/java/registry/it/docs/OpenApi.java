@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /** The OpenAPI document of the HTTP API, as text and as a tree. */
-record OpenApi(String text, JsonNode root) {
+public record OpenApi(String text, JsonNode root) {
     static final String SOURCE = "api-spec/src/main/resources/openapi/registry.yaml";
 
     /**
@@ -20,7 +20,8 @@ record OpenApi(String text, JsonNode root) {
      *
      * @param parameters the parameters of the path and of the operation, with references resolved
      */
-    record Operation(String method, String path, JsonNode definition, List<JsonNode> parameters) {
+    public record Operation(
+            String method, String path, JsonNode definition, List<JsonNode> parameters) {
         String id() {
             return definition.required("operationId").asText();
         }
@@ -34,13 +35,13 @@ record OpenApi(String text, JsonNode root) {
         }
     }
 
-    static OpenApi read(Path repository) throws IOException {
+    public static OpenApi read(Path repository) throws IOException {
         String text = Files.readString(repository.resolve(SOURCE));
         return new OpenApi(text, new YAMLMapper().readTree(text));
     }
 
     /** Returns all operations in document order. */
-    List<Operation> operations() {
+    public List<Operation> operations() {
         var operations = new ArrayList<Operation>();
         for (Map.Entry<String, JsonNode> path : root.get("paths").properties()) {
             for (Map.Entry<String, JsonNode> method : path.getValue().properties()) {

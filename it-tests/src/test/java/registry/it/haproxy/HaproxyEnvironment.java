@@ -42,7 +42,7 @@ import registry.it.ProcessStats;
  * <p>This class starts and kills HAProxy itself, so that tests can distinguish an operator's
  * actions from those of {@code registry-haproxy}.
  */
-final class HaproxyEnvironment implements AutoCloseable {
+public final class HaproxyEnvironment implements AutoCloseable {
     static final String WEB = "web";
     static final int BACKENDS = 3;
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
@@ -135,7 +135,7 @@ final class HaproxyEnvironment implements AutoCloseable {
      *     environments can share it
      * @param configure a callback that writes the configuration file
      */
-    static HaproxyEnvironment start(
+    public static HaproxyEnvironment start(
             Path directory, AgentProcess agent, Consumer<HaproxyEnvironment> configure) {
         var site = new HaproxyEnvironment(directory);
         site.agents.add(agent);
@@ -154,12 +154,16 @@ final class HaproxyEnvironment implements AutoCloseable {
         return site;
     }
 
-    int frontendPort() {
+    public int frontendPort() {
         return frontendPort;
     }
 
     HaproxySocket haproxy() {
         return socket;
+    }
+
+    public Set<Integer> servingPorts(String backend) {
+        return socket.servingPorts(backend);
     }
 
     AgentProcess agent() {
@@ -212,7 +216,7 @@ final class HaproxyEnvironment implements AutoCloseable {
      * @param haproxyKeys additional lines of the {@code haproxy} section
      * @param sections the top-level sections that follow the {@code haproxy} section
      */
-    void writeConfig(String haproxyKeys, String sections) {
+    public void writeConfig(String haproxyKeys, String sections) {
         var text = new StringBuilder("agents:\n");
         agents.forEach(agent -> text.append("  - http://").append(agent.http()).append('\n'));
         text.append(token.isEmpty() ? "" : "wait: 1s\ntoken: " + token + "\n");
