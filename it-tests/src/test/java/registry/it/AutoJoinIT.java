@@ -7,6 +7,7 @@ import static registry.testsupport.CloudStub.SECRET;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -150,6 +151,27 @@ final class AutoJoinIT {
             assertThat(agent.awaitExit(Waits.WAIT_TIMEOUT)).isZero();
             assertThat(agent.log()).doesNotContain("failed to look up");
             await().until(() -> lookup.info().command().isEmpty());
+        }
+    }
+
+    @Test
+    void logsFirstLookupToFileInNewPrivateDataDirectory() throws Exception {
+        Path data = directory.resolve("data");
+        Path log = data.resolve("agent.log");
+        try (AgentProcess agent =
+                AgentProcess.agent()
+                        .with("data_dir", data.toString())
+                        .with("log_file", log.toString())
+                        .with("log_level", "info")
+                        .with("retry_join", List.of("exec=echo 127.0.0.1:1"))
+                        .prepare()) {
+            agent.spawn();
+            await().untilAsserted(() ->
+                    assertThat(log)
+                            .content()
+                            .contains("agent started", "discovered join addresses"));
+            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(data)))
+                    .isEqualTo("rwx------");
         }
     }
 

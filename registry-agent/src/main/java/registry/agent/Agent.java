@@ -116,10 +116,6 @@ public final class Agent implements AgentControl, AutoCloseable {
         try (var status = new SystemdStatus(systemd);
                 var agent = new Agent(sources, loaded, status, shutdown)) {
             signals.installShutdownHandlers(shutdown, config.process());
-            Banner.print(System.out, config, agent.node(), agent.storage.keyring.isEnabled());
-            AgentLog.configure(config.log());
-            loaded.warnings().forEach(warning -> log.warn("{}", warning));
-            loaded.errors().forEach(error -> log.error("{}", error));
             agent.start();
             signals.started(
                     () -> agent.reloadAndLog("caught signal: signal=hangup"), agent.metrics::log);
@@ -166,6 +162,7 @@ public final class Agent implements AgentControl, AutoCloseable {
             writePidFile();
             TransportTls tls = config.rpcTls().isUsed() ? new TransportTls(config.rpcTls()) : null;
             storage = new NodeStorage(config, tls, status, closer);
+            startLogging(loaded, storage);
             cluster = new ClusterComponents(config, storage, tls, metrics, closer);
             ServerClient servers = cluster.servers(metrics);
             snapshots = createSnapshotScheduler();
@@ -220,6 +217,17 @@ public final class Agent implements AgentControl, AutoCloseable {
      */
     private Consumer<String> warning(String name) {
         return text -> cluster.members.set(MembershipView.WARNING + name, text);
+    }
+
+    /**
+     * Prints the banner and configures the log. The data directory must exist by now, because a log
+     * file inside it would create it without owner-only permissions.
+     */
+    private static void startLogging(LoadedConfig loaded, NodeStorage storage) throws IOException {
+        Banner.print(System.out, loaded.config(), storage.node, storage.keyring.isEnabled());
+        AgentLog.configure(loaded.config().log());
+        loaded.warnings().forEach(warning -> log.warn("{}", warning));
+        loaded.errors().forEach(error -> log.error("{}", error));
     }
 
     private void writePidFile() throws IOException {
