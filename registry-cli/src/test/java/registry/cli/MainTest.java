@@ -215,12 +215,30 @@ class MainTest {
     @CsvSource({
         "agent -retry-join provider=aws secret_access_key=pw4711",
         "agent -retry-join-wan=exec=list pw4711",
-        "agent extra -retry-join exec=list pw4711"
+        "agent extra -retry-join exec=list pw4711",
+        "validate -from-consul -retry-join provider=aws secret_access_key=pw4711 .",
+        "validate -from-consul -format=json -retry-join-wan=exec=list pw4711",
+        "validate -from-consul . -retry-join exec=list pw4711",
+        "validate secret_access_key=pw4711 provider=aws"
     })
     void hidesExtraArgumentsThatMayBelongToAutoJoinEntry(String words) {
         var result = line.run(words.split(" "));
         assertThat(result.code()).isEqualTo(1);
         assertThat(result.err()).contains("entry in quotes").doesNotContain("4711");
+        assertThat(result.out()).isEmpty();
+    }
+
+    @Test
+    void validatesQuotedAutoJoinEntry(@TempDir Path empty) {
+        var result =
+                line.run(
+                        "validate",
+                        "-from-consul",
+                        "-bind=127.0.0.1",
+                        "-data-dir=" + empty,
+                        "-retry-join=exec=list pw4711",
+                        empty.toString());
+        assertThat(result.out()).contains("PASSED").doesNotContain("4711");
     }
 
     @ParameterizedTest

@@ -2,6 +2,7 @@ package registry.cli.agent;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,14 +61,19 @@ public final class OfflineCommands {
         }
     }
 
+    /**
+     * Returns whether the arguments may be parts of an auto-join entry. The shell splits an
+     * unquoted entry, and flag parsing can stop at the first argument.
+     */
+    private static boolean hasAutoJoinEntry(Flags flags) {
+        return Stream.concat(
+                        flags.given().values().stream().flatMap(List::stream),
+                        flags.arguments().stream())
+                .anyMatch(word -> word.contains("provider=") || word.contains("exec="));
+    }
+
     private static String describeExtraArguments(Flags flags) {
-        // The shell splits an unquoted entry, and flag parsing stops at the first extra argument.
-        boolean hasAutoJoinEntry =
-                Stream.concat(
-                                flags.given().values().stream().flatMap(List::stream),
-                                flags.arguments().stream())
-                        .anyMatch(word -> word.contains("provider=") || word.contains("exec="));
-        return hasAutoJoinEntry
+        return hasAutoJoinEntry(flags)
                 ? "hidden, because they may contain credentials. Put each cloud auto-join entry in quotes."
                 : "[" + String.join(" ", flags.arguments()) + "]";
     }
@@ -97,6 +103,12 @@ public final class OfflineCommands {
         if (hasPid && (!flags.arguments().isEmpty() || flags.isOn("from-consul"))) {
             throw CommandException.usageError(
                     "-pid cannot be combined with files or -from-consul.");
+        }
+        if (hasAutoJoinEntry(flags)
+                && !flags.arguments().stream().allMatch(path -> new File(path).exists())) {
+            throw new CommandException(
+                    "An argument is not an accessible file or directory. It is hidden, because it "
+                            + "may contain credentials. Put each cloud auto-join entry in quotes.");
         }
         if (flags.isOn("from-consul")) {
             checkMigration(flags, terminal);
