@@ -80,7 +80,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     private final Map<String, Discovery> discoveryDialers = new ConcurrentHashMap<>();
 
-    /** The names of the entries of which no address has responded for a whole interval. */
+    /** The names of the {@linkplain #isUnresponsive unresponsive} entries. */
     private volatile SortedSet<String> unresponsive = new TreeSet<>();
 
     private volatile Runnable warningListener = () -> {};
@@ -162,7 +162,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         SortedSet<String> failed = new TreeSet<>();
         for (Entry entry : current) {
             resolved.addAll(entry.addresses());
-            if (entry.addresses().stream().allMatch(this::isSilent)) {
+            if (isUnresponsive(entry)) {
                 failed.add(entry.name());
             }
             for (String address : entry.addresses()) {
@@ -189,13 +189,32 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 && clients.values().stream().anyMatch(servers -> servers.isResponsive(address));
     }
 
+    /** Returns whether an entry should lead to another datacenter, but has not for an interval. */
+    private boolean isUnresponsive(Entry entry) {
+        String local = config.node().datacenter();
+        List<String> others =
+                entry.addresses().stream()
+                        .filter(address -> !local.equals(datacenterByAddress.get(address)))
+                        .toList();
+        if (!others.stream().allMatch(this::isSilent)) {
+            return false;
+        }
+        boolean hasLocalServer = others.size() < entry.addresses().size();
+        if (!hasLocalServer || others.stream().anyMatch(datacenterByAddress::containsKey)) {
+            return true;
+        }
+        // The other addresses have never responded. If another entry works, this one is probably
+        // the tag of this datacenter, and they are its client agents.
+        return !others.isEmpty()
+                && datacenterByAddress.keySet().stream().noneMatch(this::isConnected);
+    }
+
     private boolean isSilent(String address) {
         Discovery discovery = discoveryDialers.get(address);
         return discovery != null
                 && Clock.PLATFORM.nanos() - discovery.startNanos()
                         >= config.wan().interval().toNanos()
-                && !isConnected(address)
-                && !config.node().datacenter().equals(datacenterByAddress.get(address));
+                && !isConnected(address);
     }
 
     /** Returns the RPC addresses of a name, or an empty set if DNS resolution fails. */

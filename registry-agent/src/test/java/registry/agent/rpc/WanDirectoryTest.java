@@ -166,14 +166,12 @@ class WanDirectoryTest {
     }
 
     private WanDirectory directoryOf(Site... sites) throws ConfigException {
-        StringBuilder servers = new StringBuilder();
-        for (Site site : sites) {
-            servers.append(servers.isEmpty() ? "" : ",")
-                    .append('"')
-                    .append(site.address())
-                    .append('"');
-        }
-        String settings = "\"retry_interval_wan\": \"1s\", \"retry_join_wan\": [%s]";
+        return directoryWith(Stream.of(sites).map(Site::address).toArray(String[]::new));
+    }
+
+    private WanDirectory directoryWith(String... entries) throws ConfigException {
+        String servers = new String(Json.write(entries), UTF_8);
+        String settings = "\"retry_interval_wan\": \"1s\", \"retry_join_wan\": %s";
         var directory =
                 closeLater(new WanDirectory(config(settings.formatted(servers)), null, keys));
         directory.start();
@@ -301,6 +299,42 @@ class WanDirectoryTest {
 
         remote.close();
         await().until(() -> datacenters.warning().orElse("").contains("from exec=echo, "));
+    }
+
+    @Test
+    void localServerDoesNotHideThatTheRestOfItsEntryIsUnreachable() throws Exception {
+        String local = new Site("dc1", 0, Datacenters.NONE).address();
+        int remotePort = reservePort();
+        WanDirectory datacenters =
+                directoryWith(local, "exec=echo %s 127.0.0.1:%d".formatted(local, remotePort));
+        awaitUnresponsive(datacenters, "exec=echo");
+
+        var remote = new Site("dc2", remotePort, Datacenters.NONE);
+        await().until(() -> datacenters.warning().isEmpty());
+
+        remote.close();
+        awaitUnresponsive(datacenters, "exec=echo");
+    }
+
+    @Test
+    void reportsLostDatacenterButNotLocalClientAgentsWhileAnotherEntryWorks() throws Exception {
+        String local = new Site("dc1", 0, Datacenters.NONE).address();
+        var lost = new Site("dc2", reservePort(), Datacenters.NONE);
+        WanDirectory datacenters =
+                directoryWith(
+                        "exec=echo %s %s".formatted(local, lost.address()),
+                        "exec=env echo %s 127.0.0.1:%d".formatted(local, reservePort()),
+                        new Site("dc3", 0, Datacenters.NONE).address());
+        await().until(() -> aliveCount(datacenters) == 2);
+
+        lost.close();
+
+        awaitUnresponsive(datacenters, "exec=echo");
+    }
+
+    private static void awaitUnresponsive(WanDirectory datacenters, String entries) {
+        await().untilAsserted(() ->
+                assertThat(datacenters.warning().orElse("")).contains("from " + entries + ";"));
     }
 
     @Test
