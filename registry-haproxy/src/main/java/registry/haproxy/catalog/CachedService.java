@@ -74,8 +74,8 @@ final class CachedService {
     private @Nullable Instant queryFailingSince;
 
     /**
-     * The time since which all queries have failed without a report from the service's datacenter
-     * that it has no leader, or null.
+     * The time since which all queries have failed without a timely report from the service's
+     * datacenter that it has no leader, or null.
      */
     private @Nullable Instant unreachableSince;
 
@@ -264,13 +264,23 @@ final class CachedService {
                 && now.minus(REGISTRATION_GRACE_PERIOD).isAfter(instance.missingSince);
     }
 
-    void recordFailure(String reason, boolean isNoLeader, Instant now) {
+    /**
+     * Records a failed query.
+     *
+     * @param isNoLeader whether the servers responded that they have no leader
+     * @param isOutdated whether a service {@linkplain #considersOutdated considers} this backup's
+     *     list outdated. Only a successful query ends that, because its instances may have died
+     *     meanwhile.
+     */
+    void recordFailure(String reason, boolean isNoLeader, boolean isOutdated, Instant now) {
         error = reason;
         // Unless the query names one datacenter, the error may come from any of them.
         boolean namesDatacenter =
                 service != null && service.selector().datacenter() != null && !isAnyDatacenter();
         unreachableSince =
-                isNoLeader && namesDatacenter ? null : requireNonNullElse(unreachableSince, now);
+                isNoLeader && namesDatacenter && !isOutdated
+                        ? null
+                        : requireNonNullElse(unreachableSince, now);
         queryFailingSince = queryFailingSince == null ? now : queryFailingSince;
         querySucceedingSince = null;
     }
@@ -289,20 +299,21 @@ final class CachedService {
                 && !now.isBefore(querySucceedingSince.plus(QUERY_GRACE_PERIOD));
     }
 
-    /**
-     * Returns whether a service in this one's chain of backups has a healthy instance.
-     *
-     * <p>Its list is outdated once it has been {@linkplain #unreachableSince unreachable} for a
-     * whole grace period in which this service's query succeeded. Comparing only the current states
-     * would move traffic whenever the agent is unavailable, because the two queries fail and
-     * recover at different times.
-     */
+    /** Returns whether a service in this one's chain of backups has a healthy instance. */
     boolean canFailOverTo(CachedService backup, Instant now) {
+        return backup.isKnown() && backup.emptySince == null && !considersOutdated(backup, now);
+    }
+
+    /**
+     * Returns whether a backup has been {@linkplain #unreachableSince unreachable} for a whole
+     * grace period in which this service's query succeeded. Comparing only the current states would
+     * move traffic whenever the agent is unavailable, because the two queries fail and recover at
+     * different times.
+     */
+    boolean considersOutdated(CachedService backup, Instant now) {
         Instant stableUntil = isQueryStable(now) ? now : lastStableQueryAt;
-        return backup.isKnown()
-                && backup.emptySince == null
-                && (backup.unreachableSince == null
-                        || stableUntil.isBefore(backup.unreachableSince.plus(QUERY_GRACE_PERIOD)));
+        return backup.unreachableSince != null
+                && !stableUntil.isBefore(backup.unreachableSince.plus(QUERY_GRACE_PERIOD));
     }
 
     boolean isKnown() {

@@ -177,7 +177,9 @@ public final class DesiredState {
     synchronized void recordFailure(
             ServiceConfig service, URI agent, String reason, boolean isNoLeader) {
         if (!Thread.currentThread().isInterrupted()) {
-            entryForUpdate(service).recordFailure(agent + ": " + reason, isNoLeader, clock.now());
+            CachedService failed = entryForUpdate(service);
+            failed.recordFailure(
+                    agent + ": " + reason, isNoLeader, isOutdatedBackup(failed), clock.now());
         }
     }
 
@@ -238,15 +240,30 @@ public final class DesiredState {
 
     @GuardedBy("this")
     private boolean hasHealthyBackup(CachedService primary) {
-        CachedService backup = backupOf(primary);
-        // During an edit, entries of the old and the new configuration can form a cycle.
-        for (int steps = 0; backup != null && steps < services.size(); steps++) {
-            if (primary.canFailOverTo(backup, clock.now())) {
+        return backupsOf(primary).stream()
+                .anyMatch(backup -> primary.canFailOverTo(backup, clock.now()));
+    }
+
+    @GuardedBy("this")
+    private boolean isOutdatedBackup(CachedService backup) {
+        Instant now = clock.now();
+        for (CachedService primary : services.values()) {
+            if (primary.considersOutdated(backup, now) && backupsOf(primary).contains(backup)) {
                 return true;
             }
-            backup = backupOf(backup);
         }
         return false;
+    }
+
+    @GuardedBy("this")
+    private Set<CachedService> backupsOf(CachedService primary) {
+        Set<CachedService> chain = new LinkedHashSet<>();
+        CachedService backup = backupOf(primary);
+        // During an edit, entries of the old and the new configuration can form a cycle.
+        while (backup != null && chain.add(backup)) {
+            backup = backupOf(backup);
+        }
+        return chain;
     }
 
     @GuardedBy("this")

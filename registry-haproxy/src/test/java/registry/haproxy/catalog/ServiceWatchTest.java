@@ -1,5 +1,6 @@
 package registry.haproxy.catalog;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -16,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executors;
@@ -183,7 +185,7 @@ class ServiceWatchTest {
             textBlock =
                     """
                     datacenter: dc2 | No cluster leader                                  | true
-                    datacenter: dc2 | Remote DC has no server; No cluster leader         | true
+                    datacenter: dc2 | Remote DC has no server; No cluster leader         | false
                     datacenter: dc2 | Remote DC has no server                            | false
                     datacenter: dc2 | No cluster leader; Remote DC has no server         | false
                     datacenter: dc2 | the server at 10.2.0.1:8300 is not responding      | false
@@ -227,6 +229,44 @@ class ServiceWatchTest {
         assertThat(desired.view(main).instances()).hasSize(staysOnBackup ? 0 : 1);
         assertThat(desired.view(backup).instances()).hasSize(1);
         assertThat(desired.view(backup).queryFailingSince()).isNotNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"9, false, true", "10, false, false", "60, true, true"})
+    void outdatedBackupCountsAgainOnlyAfterSuccessfulQuery(
+            int unreachableSeconds, boolean isAgentDown, boolean staysOnBackup) throws Exception {
+        String text = "services: {web: {bind: ':80', backup: far}, far: {datacenter: dc2}}";
+        List<ServiceConfig> chain = ConfigReader.parse(Path.of("/in.yaml"), text).services();
+        ServiceConfig main = chain.getFirst();
+        ServiceConfig backup = chain.getLast();
+        var clock = new VirtualClock();
+        desired = new DesiredState(directory.resolve("last-good.json"), clock);
+        respond(main, instance(""));
+        respond(main, instance("http"));
+        respond(backup, instance("").replace("10.0.0.1", "10.2.0.1"));
+        clock.advance(Duration.ofMinutes(1));
+        URI agent = URI.create("http://127.0.0.1:1");
+
+        desired.recordFailure(backup, agent, "unreachable", false);
+        if (isAgentDown) {
+            desired.recordFailure(main, agent, "unreachable", false);
+        }
+        clock.advance(Duration.ofSeconds(unreachableSeconds));
+        desired.recordSuccess(main);
+
+        for (int i = 0; i < 2; i++) {
+            desired.recordFailure(backup, agent, "no leader", true);
+            clock.advance(Duration.ofMinutes(1));
+            assertThat(desired.view(main).instances()).hasSize(staysOnBackup ? 0 : 1);
+        }
+        desired.recordSuccess(backup);
+        assertThat(desired.view(main).instances()).isEmpty();
+    }
+
+    private void respond(ServiceConfig config, String body) throws IOException {
+        HealthEntries entries = HealthEntries.parse(body.getBytes(UTF_8));
+        desired.applyResponse(config, HealthResponse.of(entries, config, Map.of()), 1);
+        desired.recordSuccess(config);
     }
 
     @Test
