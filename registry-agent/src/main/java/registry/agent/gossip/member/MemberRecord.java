@@ -208,7 +208,8 @@ public record MemberRecord(
     public String nameConflictMessage() {
         return ("node name or node ID is already in use by live member \"%s\" (node ID "
                         + "%s) at %s:%d; give this agent a unique -node and -node-id, or stop "
-                        + "the other agent")
+                        + "the other agent. If the data directory was copied from another host "
+                        + "or a machine image, empty the copy")
                 .formatted(name, id, address, port);
     }
 
