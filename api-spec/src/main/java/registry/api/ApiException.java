@@ -129,4 +129,9 @@ public final class ApiException extends RuntimeException {
         String message = getMessage();
         return message == null ? kind.name() : message;
     }
+
+    /** Returns whether the ACL token does not exist. RPC carries this only in the error's text. */
+    public boolean isTokenUnknown() {
+        return text().equals(ErrorTexts.ACL_NOT_FOUND);
+    }
 }

@@ -137,6 +137,9 @@ final class CatalogSync implements AutoCloseable {
      */
     private boolean hasSynced;
 
+    /** Whether the node's current rejection is for a valid token that lacks permission. */
+    private boolean isNodeDenied;
+
     /** Whether background pushes wait for the next full sync, after a transient failure. */
     private boolean paused;
 
@@ -301,10 +304,6 @@ final class CatalogSync implements AutoCloseable {
         return rejections.containsKey(group) && !order.isUncertain(group);
     }
 
-    private boolean isNodeDenied() {
-        return NODE_DENIED.equals(rejections.get(NODE));
-    }
-
     /** Returns whether the servers have rejected a service, and no new attempt is in flight. */
     private boolean isRejectedService(String group) {
         return !group.equals(NODE) && rejections.containsKey(group) && !inFlight.containsKey(group);
@@ -345,8 +344,9 @@ final class CatalogSync implements AutoCloseable {
             nameProblem = null;
         }
         push.waiters().forEach(waiter -> waiter.complete(true));
-        if (push.group().equals(NODE) && isNodeDenied()) {
+        if (push.group().equals(NODE) && isNodeDenied) {
             // The agent has gained the permission to see and watch all its entries.
+            isNodeDenied = false;
             scheduleFullSync(RETRY_DELAY);
         }
         if (rejections.remove(push.group()) != null) {
@@ -503,7 +503,7 @@ final class CatalogSync implements AutoCloseable {
             // Poll instead of watching. A blocking query for an unknown node returns whenever any
             // node registers, which happens often when many nodes start at the same time.
             // A denied agent may not see its services, and then rewrites them after each read.
-            scheduleFullSync(isNodeDenied() ? REJECTED_RETRY_DELAY : RETRY_DELAY);
+            scheduleFullSync(isNodeDenied ? REJECTED_RETRY_DELAY : RETRY_DELAY);
             return;
         }
         for (var watch : client.watch(entries, FULL_SYNC_INTERVAL.plus(FULL_SYNC_JITTER))) {
@@ -584,10 +584,11 @@ final class CatalogSync implements AutoCloseable {
 
     private void recordRejection(String group, ApiException error, boolean hasOwnToken) {
         scheduleFullSync(REJECTED_RETRY_DELAY);
+        boolean isTokenUnknown = error.isTokenUnknown();
         if (group.equals(NODE)) {
+            isNodeDenied = error.kind() == ApiException.Kind.FORBIDDEN && !isTokenUnknown;
             nameProblem = error.kind() == ApiException.Kind.NAME_RESERVED ? error.text() : null;
         }
-        boolean isTokenUnknown = error.text().equals(ErrorTexts.ACL_NOT_FOUND);
         String reason;
         if (isTokenUnknown) {
             reason = hasOwnToken ? UNKNOWN_SERVICE_TOKEN : UNKNOWN_AGENT_TOKEN;
