@@ -4,11 +4,15 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
+import registry.agent.token.AgentTokenClient;
+import registry.api.json.Json;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.rpc.transport.Transport;
 import registry.server.Server;
+import registry.server.ServerRoutes;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.identity.ClusterConsensus;
@@ -62,6 +66,17 @@ public final class SingleServer implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** Creates a policy and a token that has it, and returns the token's secret. */
+    public String createToken(String managementToken, String policy, String rules) {
+        var client = new AgentTokenClient(server, () -> managementToken);
+        client.write(
+                ServerRoutes.find("PUT /v1/acl/policy"), Map.of("Name", policy, "Rules", rules));
+        var token = Map.of("Policies", List.of(Map.of("Name", policy)));
+        return Json.tree(client.write(ServerRoutes.find("PUT /v1/acl/token"), token).body())
+                .path("SecretID")
+                .asText();
     }
 
     @Override

@@ -2,6 +2,7 @@ package registry.agent.local;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +17,7 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
+import registry.api.json.Json;
 import registry.common.limit.DecodingMemory;
 import registry.common.limit.MemoryBudget;
 import registry.common.task.Clock;
@@ -69,9 +71,11 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
      * This node's entries in the catalog.
      *
      * @param node null if the node is not in the catalog, or the agent may not write it
+     * @param nodeId empty if the node has no ID, or the agent may not even read it
      */
     record Entries(
             @Nullable Node node,
+            String nodeId,
             List<NodeService> services,
             List<HealthCheck> checks,
             long servicesIndex,
@@ -85,13 +89,28 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
             ApiResponse services = fetch(query(AgentNodeEndpoint.SERVICES));
             ApiResponse checks = fetch(query(AgentNodeEndpoint.CHECKS));
             var view = DecodingMemory.read(services.body(), NodeView.class);
+            List<NodeService> instances = Objects.requireNonNullElse(view.services(), List.of());
+            var results = List.of(DecodingMemory.read(checks.body(), HealthCheck[].class));
+            String nodeId = "";
+            if (view.node() != null) {
+                nodeId = view.node().id();
+            } else if (!instances.isEmpty() || !results.isEmpty()) {
+                nodeId = readNodeId();
+            }
             return new Entries(
-                    view.node(),
-                    Objects.requireNonNullElse(view.services(), List.of()),
-                    List.of(DecodingMemory.read(checks.body(), HealthCheck[].class)),
-                    services.index(),
-                    checks.index());
+                    view.node(), nodeId, instances, results, services.index(), checks.index());
         });
+    }
+
+    /**
+     * Reads the node's ID with {@code node:read}. An agent without {@code node:write} also needs
+     * the ID, because {@code service:write} is enough to remove the services of another agent.
+     */
+    private String readNodeId() throws InterruptedException {
+        var withoutServices = Map.of("filter", List.of("ID == \"\""));
+        var query =
+                ServerRequest.of(CatalogEndpoint.NODE_SERVICES, node.get().node(), withoutServices);
+        return Json.tree(servers.call(query).body()).path("Node").path("ID").asText();
     }
 
     /** Starts blocking queries that end when the entries differ from those that were read. */

@@ -162,6 +162,15 @@ final class CatalogCopy {
         unconfirmedChecks.computeIfAbsent(group, _ -> new HashSet<>()).add(group(id));
     }
 
+    /** Unmarks the entries that no longer exist locally. A read shows whether to remove them. */
+    void forgetRemovals(LocalTables tables) {
+        unconfirmedServices.removeIf(group -> !tables.hasGroup(group));
+        unconfirmedChecks
+                .values()
+                .forEach(ids -> ids.removeIf(id -> tables.checkEntry(id) == null));
+        unconfirmedChecks.values().removeIf(Set::isEmpty);
+    }
+
     /** Records that the writes from {@link #plan} are being sent, and will confirm the group. */
     void startPush(String group) {
         unconfirmedServices.remove(group);

@@ -47,6 +47,9 @@ import registry.common.task.Loop;
  *       other clients are reverted within seconds.
  *   <li><b>Retry.</b> A failed request schedules a full sync: after one second if the failure is
  *       transient, and after 30 seconds if the servers have rejected the group.
+ *   <li><b>Claim.</b> If a read shows another node ID, the entries may belong to a live agent with
+ *       the same name. All groups are then held, and only the node is registered, until a read no
+ *       longer shows that ID. The servers decide whether this agent may take over the name.
  * </ol>
  *
  * <p>A {@link Loop} owns the state. Requests run on other threads, and their results return to the
@@ -121,7 +124,9 @@ final class CatalogSync implements AutoCloseable {
     private final Set<String> checksInFlight = new HashSet<>();
     private final PushOrder order;
 
-    /** The groups that are waiting for their {@linkplain PushOrder#prerequisites prerequisites}. */
+    /**
+     * The groups that wait for a claim or their {@linkplain PushOrder#prerequisites prerequisites}.
+     */
     private final Set<String> held = new HashSet<>();
 
     private final Map<String, String> rejections = new HashMap<>();
@@ -139,6 +144,9 @@ final class CatalogSync implements AutoCloseable {
 
     /** Whether the node's current rejection is for a valid token that lacks permission. */
     private boolean isNodeDenied;
+
+    /** Whether the last read showed the node with the ID of another agent. */
+    private boolean hasOtherOwner;
 
     /** Whether background pushes wait for the next full sync, after a transient failure. */
     private boolean paused;
@@ -213,7 +221,12 @@ final class CatalogSync implements AutoCloseable {
 
     /** Schedules a push of the node and of all groups. */
     void scheduleSync() {
-        loop.execute(this::markAllDirty);
+        loop.execute(() -> {
+            markAllDirty();
+            if (hasOtherOwner) {
+                scheduleFullSync(Duration.ZERO);
+            }
+        });
     }
 
     /**
@@ -234,8 +247,8 @@ final class CatalogSync implements AutoCloseable {
                 dirty.remove(group);
             }
         }
-        if (!started) {
-            // Held groups need a read, which is not scheduled yet.
+        if (!started || (hasOtherOwner && rejections.containsKey(NODE))) {
+            // Held groups need a read that is not scheduled yet, or a claim that was rejected.
             releaseHeldWaiters();
         }
         if (started && writesDuringRead == null && fullSyncDueNanos() - now <= 0) {
@@ -268,6 +281,10 @@ final class CatalogSync implements AutoCloseable {
     /** Starts a push. Returns false if the group must wait for another push. */
     private boolean tryPush(String group) {
         if (inFlight.containsKey(group)) {
+            return false;
+        }
+        if (hasOtherOwner) {
+            held.add(group);
             return false;
         }
         List<CatalogWrite> writes;
@@ -483,6 +500,14 @@ final class CatalogSync implements AutoCloseable {
 
     private void onRead(CatalogClient.Entries entries, List<CatalogWrite> overlapping) {
         writesDuringRead = null;
+        hasOtherOwner =
+                !entries.nodeId().isEmpty()
+                        && !entries.nodeId().equalsIgnoreCase(localTables.node().id());
+        if (hasOtherOwner) {
+            claimNode();
+            watch(entries);
+            return;
+        }
         copy.reset(entries);
         order.onRead();
         // The read may have missed these writes. It may also have seen later changes by other
@@ -506,6 +531,35 @@ final class CatalogSync implements AutoCloseable {
             scheduleFullSync(isNodeDenied ? REJECTED_RETRY_DELAY : RETRY_DELAY);
             return;
         }
+        watch(entries);
+    }
+
+    private void claimNode() {
+        // The full sync after the claim covers all groups. Until then, the IDs of removed services
+        // and checks must not accumulate.
+        dirty.clear();
+        held.clear();
+        synchronized (localTables) {
+            takeLocalChanges();
+            copy.forgetRemovals(localTables);
+        }
+        onResult(
+                client.send(CatalogWrite.Register.ofNode(localTables.node())),
+                _ -> scheduleFullSync(Duration.ZERO),
+                this::onClaimFailed);
+    }
+
+    private void onClaimFailed(ApiException error) {
+        if (hasOtherOwner && error.kind().isRejection()) {
+            recordRejection(NODE, error, false);
+            return;
+        }
+        logFailure(error);
+        releaseHeldWaiters();
+        scheduleFullSync(RETRY_DELAY);
+    }
+
+    private void watch(CatalogClient.Entries entries) {
         for (var watch : client.watch(entries, FULL_SYNC_INTERVAL.plus(FULL_SYNC_JITTER))) {
             watches.add(watch);
             onResult(watch, _ -> onCatalogChanged(), this::onWatchFailed);
@@ -546,6 +600,7 @@ final class CatalogSync implements AutoCloseable {
         releaseHeldWaiters();
         if (error.kind() == ApiException.Kind.TOO_LARGE) {
             // The node has too many entries for one response, but they can still be pushed.
+            hasOtherOwner = false;
             hasSynced = true;
             markAllDirty();
             scheduleFullSync(REJECTED_RETRY_DELAY);
@@ -587,7 +642,8 @@ final class CatalogSync implements AutoCloseable {
         boolean isTokenUnknown = error.isTokenUnknown();
         if (group.equals(NODE)) {
             isNodeDenied = error.kind() == ApiException.Kind.FORBIDDEN && !isTokenUnknown;
-            nameProblem = error.kind() == ApiException.Kind.NAME_RESERVED ? error.text() : null;
+            boolean isNameTaken = hasOtherOwner || error.kind() == ApiException.Kind.NAME_RESERVED;
+            nameProblem = isNameTaken ? error.text() : null;
         }
         String reason;
         if (isTokenUnknown) {

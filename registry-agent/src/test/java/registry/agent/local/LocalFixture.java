@@ -23,6 +23,7 @@ import registry.api.Weights;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.task.Clock;
+import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
 /**
@@ -105,6 +106,19 @@ final class LocalFixture implements AutoCloseable {
     static LocalFixture open(Path dir, FakeServers servers, Clock clock, Definitions files)
             throws IOException {
         return new LocalFixture(dir, servers, clock, config(Duration.ofMinutes(5)), files);
+    }
+
+    /** Returns a local state that has not been loaded, for tests with a real server. */
+    static LocalState stateOn(LocalStore store, ServerClient servers) {
+        return new LocalState(
+                config(Duration.ofMinutes(5)),
+                node(),
+                store,
+                servers,
+                _ -> "",
+                Clock.SYSTEM,
+                Clock.SYSTEM,
+                new SplittableRandom(1));
     }
 
     static AgentConfig config(Duration checkUpdateInterval) {

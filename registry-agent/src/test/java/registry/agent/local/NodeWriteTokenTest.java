@@ -10,7 +10,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -25,11 +24,9 @@ import registry.api.HealthCheck;
 import registry.api.Weights;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
-import registry.common.task.Clock;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.ServerRoutes;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.HealthEndpoint;
@@ -53,8 +50,8 @@ class NodeWriteTokenTest {
         single = new SingleServer(dir, LocalFixture.node().id(), acl);
         store = new LocalStore(single.store);
         awaitWakeUp().ignoreException(ApiException.class).until(() -> checks() != null);
-        agentToken = createToken("agent", "node \"n1\" { policy = \"write\" }");
-        serviceToken = createToken("app", "service \"web\" { policy = \"write\" }");
+        agentToken = single.createToken(ROOT, "agent", "node \"n1\" { policy = \"write\" }");
+        serviceToken = single.createToken(ROOT, "app", "service \"web\" { policy = \"write\" }");
         startAgent(agentToken);
         awaitWakeUp().until(() -> state.nameProblem().isEmpty());
     }
@@ -105,7 +102,7 @@ class NodeWriteTokenTest {
         String rules = "node \"n1\" { policy = \"read\" } service \"web\" { policy = \"read\" }";
 
         state.close();
-        startAgent(createToken("dns", rules));
+        startAgent(single.createToken(ROOT, "dns", rules));
 
         LocalFixture.await(
                 () -> assertThat(rejections.get(LocalTables.NODE)).contains("node:write"));
@@ -120,16 +117,7 @@ class NodeWriteTokenTest {
                     }
                     return single.server.call(request);
                 };
-        state =
-                new LocalState(
-                        LocalFixture.config(Duration.ofMinutes(5)),
-                        LocalFixture.node(),
-                        store,
-                        new AgentTokenClient(network, () -> token),
-                        _ -> "",
-                        Clock.SYSTEM,
-                        Clock.SYSTEM,
-                        new SplittableRandom(1));
+        state = LocalFixture.stateOn(store, new AgentTokenClient(network, () -> token));
         state.onRejections(all -> rejections = all);
         state.load(LocalFixture.NO_DEFINITIONS);
         state.startSync();
@@ -156,17 +144,5 @@ class NodeWriteTokenTest {
 
     private JsonNode read(RpcRoute route, String token) throws InterruptedException {
         return Json.tree(single.server.call(ServerRequest.of(route, "n1").withToken(token)).body());
-    }
-
-    private String createToken(String name, String rules) throws InterruptedException {
-        write("PUT /v1/acl/policy", Map.of("Name", name, "Rules", rules));
-        return write("PUT /v1/acl/token", Map.of("Policies", List.of(Map.of("Name", name))))
-                .path("SecretID")
-                .asText();
-    }
-
-    private JsonNode write(String route, Object body) throws InterruptedException {
-        var request = ServerRequest.of(ServerRoutes.find(route)).withBody(Json.write(body));
-        return Json.tree(single.server.call(request.withToken(ROOT)).body());
     }
 }

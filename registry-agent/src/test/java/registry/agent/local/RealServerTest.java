@@ -13,7 +13,6 @@ import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -28,7 +27,6 @@ import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
-import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
@@ -66,16 +64,7 @@ class RealServerTest {
         single = new SingleServer(dir, LocalFixture.node().id(), AclConfig.OFF);
         server = single.server;
         store = new LocalStore(single.store);
-        state =
-                new LocalState(
-                        LocalFixture.config(Duration.ofMinutes(5)),
-                        LocalFixture.node(),
-                        store,
-                        counted(server),
-                        source -> "",
-                        Clock.SYSTEM,
-                        Clock.SYSTEM,
-                        new SplittableRandom(1));
+        state = LocalFixture.stateOn(store, counted(server));
         state.load(FILES);
         state.startSync();
     }

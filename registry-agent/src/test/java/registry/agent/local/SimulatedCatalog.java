@@ -155,7 +155,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
             return write(new CatalogOp.Register(registration));
         }
         beforeQuery.run();
-        boolean readsServices = request.route() == AgentNodeEndpoint.SERVICES;
+        boolean readsServices = request.route() != AgentNodeEndpoint.CHECKS;
         long index =
                 1
                         + (readsServices
