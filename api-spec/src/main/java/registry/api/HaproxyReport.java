@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 import registry.api.json.LowercaseEnums;
@@ -68,46 +69,112 @@ public record HaproxyReport(
 
     /** Returns a copy for the KV store. */
     public HaproxyReport publishedBy(String node, @Nullable Instant reportedAt) {
-        return copy(node, reportedAt, stopped, serving, services);
+        return with(r -> {
+            r.node = node;
+            r.reportedAt = reportedAt;
+        });
     }
 
     /** Returns a copy that is the final report of its process. */
     public HaproxyReport asFinal(boolean keepsServing) {
-        return copy(node, reportedAt, true, serving && keepsServing, services);
+        return with(r -> {
+            r.stopped = true;
+            r.serving = serving && keepsServing;
+        });
     }
 
     public HaproxyReport withServices(List<Backend> services) {
-        return copy(node, reportedAt, stopped, serving, services);
+        return with(r -> r.services = services);
     }
 
-    private HaproxyReport copy(
-            String node,
-            @Nullable Instant reportedAt,
-            boolean stopped,
-            boolean serving,
-            List<Backend> services) {
-        return new HaproxyReport(
-                node,
-                reportedAt,
-                stopped,
-                pid,
-                inSync,
-                serving,
-                problem,
-                problemSince,
-                problemBackend,
-                lastError,
-                lastErrorAt,
-                errors,
-                changes,
-                desiredVersion,
-                loadedVersion,
-                reloads,
-                lastReloadAt,
-                statsPage,
-                unpublishedServices,
-                expiringCertificates,
-                services);
+    /** Creates a report by applying {@code initializer} to a builder with default values. */
+    public static HaproxyReport of(Consumer<Builder> initializer) {
+        var builder = new Builder();
+        initializer.accept(builder);
+        return builder.build();
+    }
+
+    /** Returns a copy of this report after applying {@code changes} to its fields. */
+    public HaproxyReport with(Consumer<Builder> changes) {
+        var builder = new Builder(this);
+        changes.accept(builder);
+        return builder.build();
+    }
+
+    /** The mutable fields of a report that is being built. */
+    public static final class Builder {
+        public String node = "";
+        public @Nullable Instant reportedAt;
+        public boolean stopped;
+        public long pid;
+        public boolean inSync;
+        public boolean serving;
+        public @Nullable String problem;
+        public @Nullable Instant problemSince;
+        public @Nullable String problemBackend;
+        public @Nullable String lastError;
+        public @Nullable Instant lastErrorAt;
+        public long errors;
+        public long changes;
+        public long desiredVersion;
+        public long loadedVersion;
+        public long reloads;
+        public @Nullable Instant lastReloadAt;
+        public @Nullable String statsPage;
+        public List<String> unpublishedServices = List.of();
+        public Map<String, Instant> expiringCertificates = Map.of();
+        public List<Backend> services = List.of();
+
+        private Builder() {}
+
+        private Builder(HaproxyReport report) {
+            node = report.node;
+            reportedAt = report.reportedAt;
+            stopped = report.stopped;
+            pid = report.pid;
+            inSync = report.inSync;
+            serving = report.serving;
+            problem = report.problem;
+            problemSince = report.problemSince;
+            problemBackend = report.problemBackend;
+            lastError = report.lastError;
+            lastErrorAt = report.lastErrorAt;
+            errors = report.errors;
+            changes = report.changes;
+            desiredVersion = report.desiredVersion;
+            loadedVersion = report.loadedVersion;
+            reloads = report.reloads;
+            lastReloadAt = report.lastReloadAt;
+            statsPage = report.statsPage;
+            unpublishedServices = report.unpublishedServices;
+            expiringCertificates = report.expiringCertificates;
+            services = report.services;
+        }
+
+        private HaproxyReport build() {
+            return new HaproxyReport(
+                    node,
+                    reportedAt,
+                    stopped,
+                    pid,
+                    inSync,
+                    serving,
+                    problem,
+                    problemSince,
+                    problemBackend,
+                    lastError,
+                    lastErrorAt,
+                    errors,
+                    changes,
+                    desiredVersion,
+                    loadedVersion,
+                    reloads,
+                    lastReloadAt,
+                    statsPage,
+                    unpublishedServices,
+                    expiringCertificates,
+                    services);
+        }
     }
 
     /**
@@ -189,6 +256,75 @@ public record HaproxyReport(
         /** Returns the name for messages, such as "web" or "web in dc2". */
         public String displayName() {
             return service + (isLocal() ? "" : " in " + datacenter);
+        }
+
+        /** Creates a backend by applying {@code initializer} to a builder with default values. */
+        public static Backend of(Consumer<Builder> initializer) {
+            var builder = new Builder();
+            initializer.accept(builder);
+            return builder.build();
+        }
+
+        /** The mutable fields of a backend that is being built. */
+        public static final class Builder {
+            public String key = "";
+            public String service = "";
+            public @Nullable String datacenter;
+            public int instances;
+            public int up;
+            public int down;
+            public int drained;
+            public int skipped;
+            public boolean stale;
+            public @Nullable Instant lastResponseAt;
+            public @Nullable String error;
+            public @Nullable Instant queryFailingSince;
+            public List<String> unresolvedHosts = List.of();
+            public boolean published;
+            public boolean routed;
+            public boolean awaitsReload;
+            public @Nullable String backup;
+            public int failedPercent;
+            public Impact failureImpact = Impact.NONE;
+            public String failureCause = "";
+            public @Nullable Instant failingSince;
+            public boolean succeeding;
+            public List<String> failingServers = List.of();
+            public List<Difference> differences = List.of();
+            public List<Server> servers = List.of();
+            public List<Route> routes = List.of();
+
+            private Builder() {}
+
+            private Backend build() {
+                return new Backend(
+                        key,
+                        service,
+                        datacenter,
+                        instances,
+                        up,
+                        down,
+                        drained,
+                        skipped,
+                        stale,
+                        lastResponseAt,
+                        error,
+                        queryFailingSince,
+                        unresolvedHosts,
+                        published,
+                        routed,
+                        awaitsReload,
+                        backup,
+                        failedPercent,
+                        failureImpact,
+                        failureCause,
+                        failingSince,
+                        succeeding,
+                        failingServers,
+                        differences,
+                        servers,
+                        routes);
+            }
         }
     }
 

@@ -55,7 +55,7 @@ public final class StatusBoard {
     private boolean isServing;
     private long errors;
     private Map<String, Instant> expiringCertificates = Map.of();
-    private volatile HaproxyReport latest = Json.of(HaproxyReport.class, _ -> {});
+    private volatile HaproxyReport latest = HaproxyReport.of(_ -> {});
 
     public StatusBoard(Path dataDir) {
         this.file = dataDir.resolve(FILE);
@@ -137,30 +137,29 @@ public final class StatusBoard {
         }
         HaproxyReport previous = latest;
         latest =
-                new HaproxyReport(
-                        "",
-                        null,
-                        false,
-                        ProcessHandle.current().pid(),
-                        inSync,
-                        isServing,
-                        problem,
-                        problem == null ? null : lastErrorAt,
-                        problemBackend,
-                        lastError,
-                        lastErrorAt,
-                        errors,
-                        pass.changes(),
-                        pass.target() == null ? 0 : pass.target().version(),
-                        pass.worker() == null ? 0 : pass.worker().version(),
-                        pass.reloads().count(),
-                        pass.reloads().count() == previous.reloads()
-                                ? previous.lastReloadAt()
-                                : Instant.now(),
-                        config.haproxy().statsPage(),
-                        config.unpublishedServices(),
-                        expiringCertificates,
-                        backends);
+                HaproxyReport.of(r -> {
+                    r.pid = ProcessHandle.current().pid();
+                    r.inSync = inSync;
+                    r.serving = isServing;
+                    r.problem = problem;
+                    r.problemSince = problem == null ? null : lastErrorAt;
+                    r.problemBackend = problemBackend;
+                    r.lastError = lastError;
+                    r.lastErrorAt = lastErrorAt;
+                    r.errors = errors;
+                    r.changes = pass.changes();
+                    r.desiredVersion = pass.target() == null ? 0 : pass.target().version();
+                    r.loadedVersion = pass.worker() == null ? 0 : pass.worker().version();
+                    r.reloads = pass.reloads().count();
+                    r.lastReloadAt =
+                            pass.reloads().count() == previous.reloads()
+                                    ? previous.lastReloadAt()
+                                    : Instant.now();
+                    r.statsPage = config.haproxy().statsPage();
+                    r.unpublishedServices = config.unpublishedServices();
+                    r.expiringCertificates = expiringCertificates;
+                    r.services = backends;
+                });
         return !latest.equals(previous);
     }
 
@@ -257,33 +256,34 @@ public final class StatusBoard {
             requests.setServers(servers);
         }
         int up = count(servers, UP);
-        return new Backend(
-                service.key(),
-                service.service(),
-                service.selector().datacenter(),
-                view.instances().size(),
-                up,
-                count(servers, DOWN),
-                count(servers, DRAINED),
-                view.skipped().size(),
-                view.stale(),
-                view.lastResponseAt(),
-                view.error(),
-                view.queryFailingSince(),
-                List.copyOf(view.unresolved()),
-                service.key().contains(":"),
-                !routes.isEmpty(),
-                awaitsReload,
-                up == 0 ? backup : null,
-                requests.percent(),
-                requests.impact(),
-                requests.cause().orElse(""),
-                requests.since(),
-                requests.isSucceeding(),
-                failingServers,
-                differences,
-                servers,
-                routes);
+        return Backend.of(b -> {
+            b.key = service.key();
+            b.service = service.service();
+            b.datacenter = service.selector().datacenter();
+            b.instances = view.instances().size();
+            b.up = up;
+            b.down = count(servers, DOWN);
+            b.drained = count(servers, DRAINED);
+            b.skipped = view.skipped().size();
+            b.stale = view.stale();
+            b.lastResponseAt = view.lastResponseAt();
+            b.error = view.error();
+            b.queryFailingSince = view.queryFailingSince();
+            b.unresolvedHosts = List.copyOf(view.unresolved());
+            b.published = service.key().contains(":");
+            b.routed = !routes.isEmpty();
+            b.awaitsReload = awaitsReload;
+            b.backup = up == 0 ? backup : null;
+            b.failedPercent = requests.percent();
+            b.failureImpact = requests.impact();
+            b.failureCause = requests.cause().orElse("");
+            b.failingSince = requests.since();
+            b.succeeding = requests.isSucceeding();
+            b.failingServers = failingServers;
+            b.differences = differences;
+            b.servers = servers;
+            b.routes = routes;
+        });
     }
 
     private static ServerState stateOf(Slot slot) {
