@@ -2,9 +2,6 @@ package registry.haproxy.status;
 
 import static registry.api.HaproxyReport.ServerState.DOWN;
 import static registry.api.HaproxyReport.ServerState.DRAINED;
-import static registry.api.HaproxyReport.ServerState.EXTRA;
-import static registry.api.HaproxyReport.ServerState.MISSING;
-import static registry.api.HaproxyReport.ServerState.SKIPPED;
 import static registry.api.HaproxyReport.ServerState.UP;
 
 import java.io.IOException;
@@ -20,14 +17,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReport.Backend;
-import registry.api.HaproxyReport.Difference;
 import registry.api.HaproxyReport.Route;
 import registry.api.HaproxyReport.Server;
-import registry.api.HaproxyReport.ServerState;
 import registry.api.json.Json;
-import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState.View;
-import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.FrontendConfig;
@@ -111,7 +104,7 @@ public final class StatusBoard {
         return latest;
     }
 
-    /** Updates the report, and returns whether it has changed. */
+    /** Updates the failure windows and the report, and returns whether the report has changed. */
     boolean update(PassResult pass, boolean inSync, ErrorRateTracker errorRates) {
         ControllerConfig config = pass.renderer().config();
         Map<String, ServiceConfig> byKey = new HashMap<>();
@@ -126,10 +119,11 @@ public final class StatusBoard {
             }
             List<Slot> slots = pass.slots(service.key());
             boolean awaitsReload = pass.worker() != null && slots.isEmpty();
+            var comparison = ServerComparison.of(view, slots);
+            comparison.updateFailureWindow(errorRates);
             backends.add(
-                    of(
-                            view,
-                            slots,
+                    describe(
+                            comparison,
                             awaitsReload ? List.of() : routes(config, service),
                             awaitsReload,
                             last.failover().backup(),
@@ -201,69 +195,32 @@ public final class StatusBoard {
     /**
      * Returns the report for one backend.
      *
-     * @param slots the backend's servers, as HAProxy last reported them
      * @param backup the backup that receives the requests if no server is up, or null
      */
-    static Backend of(
-            View view,
-            List<Slot> slots,
+    static Backend describe(
+            ServerComparison comparison,
             List<Route> routes,
             boolean awaitsReload,
             @Nullable String backup,
             ErrorRateTracker errorRates) {
+        View view = comparison.view();
         ServiceConfig service = view.service();
-        Map<Endpoint, Slot> serving = new HashMap<>();
-        slots.stream()
-                .filter(Slot::isInService)
-                .forEach(slot -> serving.merge(slot.endpoint(), slot, (a, b) -> a.isUp() ? a : b));
-        List<String> failingServers = new ArrayList<>();
-        List<Difference> differences = new ArrayList<>();
-        List<Server> servers = new ArrayList<>();
-        for (DesiredServer server : view.instances()) {
-            String address = server.endpoint().toString();
-            Slot slot = serving.remove(server.endpoint());
-            if (slot == null) {
-                differences.add(new Difference(server.name(), address, MISSING, "", false));
-                continue;
-            }
-            ServerState state = stateOf(slot);
-            servers.add(new Server(slot.name(), server.name(), address, state, slot.weight()));
-            if (state == DOWN) {
-                differences.add(
-                        new Difference(
-                                server.name(),
-                                address,
-                                DOWN,
-                                slot.checkFailureReason().orElse(""),
-                                slot.isUnreachable()));
-            } else if (state == UP && errorRates.isFailing(service.key(), slot.name())) {
-                failingServers.add(server.name());
-            }
-        }
-        serving.forEach((endpoint, slot) ->
-                differences.add(
-                        new Difference(slot.name(), endpoint.toString(), EXTRA, "", false)));
-        view.skipped()
-                .forEach(each ->
-                        differences.add(
-                                new Difference(each.name(), "", SKIPPED, each.reason(), false)));
         FailureWindow requests = errorRates.of(service.key());
-        requests.setService(
-                service.service() + "@" + service.selector().datacenter(), !serving.isEmpty());
-        // While HAProxy is down, its servers are unknown. They must not count as replaced
-        // afterward.
-        if (!slots.isEmpty()) {
-            requests.setServers(servers);
-        }
-        int up = count(servers, UP);
+        List<String> failingServers =
+                comparison.servers().stream()
+                        .filter(server -> server.state() == UP)
+                        .filter(server -> errorRates.isFailing(service.key(), server.name()))
+                        .map(Server::instance)
+                        .toList();
+        int up = comparison.count(UP);
         return Backend.of(b -> {
             b.key = service.key();
             b.service = service.service();
             b.datacenter = service.selector().datacenter();
             b.instances = view.instances().size();
             b.up = up;
-            b.down = count(servers, DOWN);
-            b.drained = count(servers, DRAINED);
+            b.down = comparison.count(DOWN);
+            b.drained = comparison.count(DRAINED);
             b.skipped = view.skipped().size();
             b.stale = view.stale();
             b.lastResponseAt = view.lastResponseAt();
@@ -280,20 +237,9 @@ public final class StatusBoard {
             b.failingSince = requests.since();
             b.succeeding = requests.isSucceeding();
             b.failingServers = failingServers;
-            b.differences = differences;
-            b.servers = servers;
+            b.differences = comparison.differences();
+            b.servers = comparison.servers();
             b.routes = routes;
         });
-    }
-
-    private static ServerState stateOf(Slot slot) {
-        if (!slot.isUp()) {
-            return DOWN;
-        }
-        return slot.isDraining() ? DRAINED : UP;
-    }
-
-    private static int count(List<Server> servers, ServerState state) {
-        return (int) servers.stream().filter(server -> server.state() == state).count();
     }
 }

@@ -93,17 +93,14 @@ class StatusBoardTest {
                         List.of(new SkippedInstance("n0/web", "no address")));
         desired.applyResponse(config.services().getFirst(), response, 1);
         ServiceConfig web = config.services().getFirst();
+        var comparison = ServerComparison.of(desired.view(web), slots);
+        comparison.updateFailureWindow(errorRates);
         return new StatusBoard(directory)
                 .latest()
                 .withServices(
                         List.of(
-                                StatusBoard.of(
-                                        desired.view(web),
-                                        slots,
-                                        List.of(),
-                                        false,
-                                        null,
-                                        errorRates)));
+                                StatusBoard.describe(
+                                        comparison, List.of(), false, null, errorRates)));
     }
 
     @ParameterizedTest

@@ -118,16 +118,12 @@ public final class SimulatedController {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return EMPTY_REPORT.withServices(
-                views.stream()
-                        .map(view ->
-                                StatusBoard.of(
-                                        view,
-                                        slots.get(view.service().key()),
-                                        ROUTES,
-                                        false,
-                                        null,
-                                        errorRates))
-                        .toList());
+        List<HaproxyReport.Backend> reports = new ArrayList<>();
+        for (var view : views) {
+            var comparison = ServerComparison.of(view, slots.get(view.service().key()));
+            comparison.updateFailureWindow(errorRates);
+            reports.add(StatusBoard.describe(comparison, ROUTES, false, null, errorRates));
+        }
+        return EMPTY_REPORT.withServices(reports);
     }
 }
