@@ -144,14 +144,14 @@ public final class RpcCodec {
                                 write,
                                 new ServerRequest(
                                         route(routes, strings.get(0), kind),
-                                        strings.get(1),
+                                        /* name= */ strings.get(1),
                                         params,
                                         consistency,
                                         index,
                                         wait,
                                         new Credential.Token(strings.get(2)),
                                         (flags & STREAMED) != 0,
-                                        strings.get(3),
+                                        /* client= */ strings.get(3),
                                         ByteArrays.readRemaining(in)));
                     });
         }

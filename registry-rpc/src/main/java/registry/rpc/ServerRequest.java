@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
@@ -48,17 +49,13 @@ public record ServerRequest(
      * from {@link TokenContext}.
      */
     public static ServerRequest of(RpcRoute route, String name, Map<String, List<String>> params) {
-        return new ServerRequest(
+        return of(
                 route,
-                name,
-                params,
-                Consistency.DEFAULT,
-                0,
-                Duration.ZERO,
                 new Credential.Token(TokenContext.secret()),
-                false,
-                "",
-                ByteArrays.NONE);
+                r -> {
+                    r.name = name;
+                    r.params = params;
+                });
     }
 
     /** Returns a request like {@link #of(RpcRoute, String, Map)}, without parameters. */
@@ -71,65 +68,41 @@ public record ServerRequest(
         return of(route, "");
     }
 
+    /** Creates a request by applying {@code initializer} to a builder with default values. */
+    public static ServerRequest of(
+            RpcRoute route, Credential credential, Consumer<Builder> initializer) {
+        var builder = new Builder(route, credential);
+        initializer.accept(builder);
+        return builder.build();
+    }
+
     /**
      * Returns a non-blocking request for another route. The new request inherits this request's
      * datacenter, consistency mode, credential and HTTP client identity.
      */
     public ServerRequest derive(RpcRoute route, String name, Map<String, List<String>> params) {
-        return new ServerRequest(
+        return of(
                         route,
-                        name,
-                        params,
-                        consistency,
-                        0,
-                        Duration.ZERO,
                         credential,
-                        false,
-                        client,
-                        ByteArrays.NONE)
+                        r -> {
+                            r.name = name;
+                            r.params = params;
+                            r.consistency = consistency;
+                            r.client = client;
+                        })
                 .in(datacenter());
     }
 
     public ServerRequest withBody(byte[] body) {
-        return new ServerRequest(
-                route,
-                name,
-                params,
-                consistency,
-                minIndex,
-                maxWait,
-                credential,
-                streamed,
-                client,
-                body);
+        return copy(r -> r.body = body);
     }
 
     public ServerRequest with(Consistency consistency) {
-        return new ServerRequest(
-                route,
-                name,
-                params,
-                consistency,
-                minIndex,
-                maxWait,
-                credential,
-                streamed,
-                client,
-                body);
+        return copy(r -> r.consistency = consistency);
     }
 
     public ServerRequest with(Credential credential) {
-        return new ServerRequest(
-                route,
-                name,
-                params,
-                consistency,
-                minIndex,
-                maxWait,
-                credential,
-                streamed,
-                client,
-                body);
+        return copy(r -> r.credential = credential);
     }
 
     public ServerRequest withToken(String secret) {
@@ -137,17 +110,7 @@ public record ServerRequest(
     }
 
     public ServerRequest withClient(String client) {
-        return new ServerRequest(
-                route,
-                name,
-                params,
-                consistency,
-                minIndex,
-                maxWait,
-                credential,
-                streamed,
-                client,
-                body);
+        return copy(r -> r.client = client);
     }
 
     /**
@@ -155,17 +118,7 @@ public record ServerRequest(
      * streamed} is true.
      */
     public ServerRequest streamed(boolean streamed) {
-        return new ServerRequest(
-                route,
-                name,
-                params,
-                consistency,
-                minIndex,
-                maxWait,
-                credential,
-                streamed,
-                client,
-                body);
+        return copy(r -> r.streamed = streamed);
     }
 
     /**
@@ -174,17 +127,10 @@ public record ServerRequest(
      * 0.
      */
     public ServerRequest waiting(long minIndex, Duration maxWait) {
-        return new ServerRequest(
-                route,
-                name,
-                params,
-                consistency,
-                minIndex,
-                maxWait,
-                credential,
-                streamed,
-                client,
-                body);
+        return copy(r -> {
+            r.minIndex = minIndex;
+            r.maxWait = maxWait;
+        });
     }
 
     /**
@@ -211,17 +157,7 @@ public record ServerRequest(
         if (!datacenter.isEmpty()) {
             changed.put(DATACENTER_PARAM, List.of(datacenter));
         }
-        return new ServerRequest(
-                route,
-                name,
-                changed,
-                consistency,
-                minIndex,
-                maxWait,
-                credential,
-                streamed,
-                client,
-                body);
+        return copy(r -> r.params = changed);
     }
 
     /** Returns the target datacenter, or "" for the local one. */
@@ -335,5 +271,57 @@ public record ServerRequest(
     @Override
     public String toString() {
         return route.name() + " " + name + " " + params + " " + consistency + " " + minIndex;
+    }
+
+    private ServerRequest copy(Consumer<Builder> changes) {
+        var builder = new Builder(this);
+        changes.accept(builder);
+        return builder.build();
+    }
+
+    /** The mutable fields of a request that is being built. */
+    public static final class Builder {
+        private final RpcRoute route;
+        private Credential credential;
+        public String name = "";
+        public Map<String, List<String>> params = Map.of();
+        public Consistency consistency = Consistency.DEFAULT;
+        public long minIndex;
+        public Duration maxWait = Duration.ZERO;
+        public boolean streamed;
+        public String client = "";
+        public byte[] body = ByteArrays.NONE;
+
+        private Builder(RpcRoute route, Credential credential) {
+            this.route = route;
+            this.credential = credential;
+        }
+
+        private Builder(ServerRequest request) {
+            route = request.route;
+            name = request.name;
+            params = request.params;
+            consistency = request.consistency;
+            minIndex = request.minIndex;
+            maxWait = request.maxWait;
+            credential = request.credential;
+            streamed = request.streamed;
+            client = request.client;
+            body = request.body;
+        }
+
+        private ServerRequest build() {
+            return new ServerRequest(
+                    route,
+                    name,
+                    params,
+                    consistency,
+                    minIndex,
+                    maxWait,
+                    credential,
+                    streamed,
+                    client,
+                    body);
+        }
     }
 }

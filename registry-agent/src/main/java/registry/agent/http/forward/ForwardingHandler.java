@@ -19,7 +19,6 @@ import registry.agent.rpc.AgentCache;
 import registry.api.compat.RequestBodyDecoder;
 import registry.common.net.IpAddresses;
 import registry.common.task.Clock;
-import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.Credential;
@@ -166,17 +165,18 @@ final class ForwardingHandler {
         ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
         String datacenter = RequestTarget.datacenter(request);
         var serverRequest =
-                new ServerRequest(
+                ServerRequest.of(
                         route,
-                        request.rest(),
-                        paramsOf(route, request),
-                        options.consistency(),
-                        options.minIndex(),
-                        options.maxWait(),
                         new Credential.Token(request.token()),
-                        true,
-                        request.clientNetwork(),
-                        ByteArrays.NONE);
+                        r -> {
+                            r.name = request.rest();
+                            r.params = paramsOf(route, request);
+                            r.consistency = options.consistency();
+                            r.minIndex = options.minIndex();
+                            r.maxWait = options.maxWait();
+                            r.streamed = true;
+                            r.client = request.clientNetwork();
+                        });
         return new Read(
                 discovery,
                 options,
