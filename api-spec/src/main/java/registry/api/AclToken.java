@@ -3,6 +3,7 @@ package registry.api;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
+import java.util.function.Consumer;
 import registry.api.json.SinceLevel;
 
 /**
@@ -34,54 +35,75 @@ public record AclToken(
     /** The feature level that introduced auth methods. */
     public static final int AUTH_METHOD_LEVEL = 2;
 
-    /** Returns a copy with the given auth method. */
-    public AclToken withAuthMethod(String method) {
-        return new AclToken(
-                accessorId,
-                secretId,
-                description,
-                roles,
-                grants,
-                local,
-                method,
-                expirationTime,
-                createTime,
-                hash,
-                createIndex,
-                modifyIndex);
-    }
-
-    /** Returns a copy with the given accessor ID, secret ID, expiration time and creation time. */
-    public AclToken with(String accessor, String secret, String expires, String created) {
-        return new AclToken(
-                accessor,
-                secret,
-                description,
-                roles,
-                grants,
-                local,
-                authMethod,
-                expires,
-                created,
-                hash,
-                createIndex,
-                modifyIndex);
-    }
-
     @Override
     public AclToken withHashAndIndexes(String newHash, long created, long modified) {
-        return new AclToken(
-                accessorId,
-                secretId,
-                description,
-                roles,
-                grants,
-                local,
-                authMethod,
-                expirationTime,
-                createTime,
-                newHash,
-                created,
-                modified);
+        return with(t -> {
+            t.hash = newHash;
+            t.createIndex = created;
+            t.modifyIndex = modified;
+        });
+    }
+
+    /** Creates a token by applying {@code initializer} to a builder with default values. */
+    public static AclToken of(Consumer<Builder> initializer) {
+        var builder = new Builder();
+        initializer.accept(builder);
+        return builder.build();
+    }
+
+    /** Returns a copy of this token after applying {@code changes} to its fields. */
+    public AclToken with(Consumer<Builder> changes) {
+        var builder = new Builder(this);
+        changes.accept(builder);
+        return builder.build();
+    }
+
+    /** The mutable fields of a token that is being built. */
+    public static final class Builder {
+        public String accessorId = "";
+        public String secretId = "";
+        public String description = "";
+        public List<AclGrants.Link> roles = List.of();
+        public AclGrants grants = AclGrants.NONE;
+        public boolean local;
+        public String authMethod = "";
+        public String expirationTime = "";
+        public String createTime = "";
+        public String hash = "";
+        public long createIndex;
+        public long modifyIndex;
+
+        private Builder() {}
+
+        private Builder(AclToken token) {
+            accessorId = token.accessorId;
+            secretId = token.secretId;
+            description = token.description;
+            roles = token.roles;
+            grants = token.grants;
+            local = token.local;
+            authMethod = token.authMethod;
+            expirationTime = token.expirationTime;
+            createTime = token.createTime;
+            hash = token.hash;
+            createIndex = token.createIndex;
+            modifyIndex = token.modifyIndex;
+        }
+
+        private AclToken build() {
+            return new AclToken(
+                    accessorId,
+                    secretId,
+                    description,
+                    roles,
+                    grants,
+                    local,
+                    authMethod,
+                    expirationTime,
+                    createTime,
+                    hash,
+                    createIndex,
+                    modifyIndex);
+        }
     }
 }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,43 +53,20 @@ public record NodeService(
             List<String> tags,
             @Nullable SortedMap<String, String> meta,
             int port) {
-        return new NodeService(
-                "",
-                id,
-                service,
-                tags,
-                "",
-                null,
-                meta,
-                port,
-                null,
-                null,
-                Weights.DEFAULT,
-                false,
-                MeshSettings.NO_PROXY,
-                MeshSettings.NO_CONNECT,
-                0,
-                0);
+        return of(n -> {
+            n.id = id;
+            n.service = service;
+            n.tags = tags;
+            n.meta = meta;
+            n.port = port;
+        });
     }
 
     public NodeService withIndexes(long created, long modified) {
-        return new NodeService(
-                kind,
-                id,
-                service,
-                tags,
-                address,
-                taggedAddresses,
-                meta,
-                port,
-                socketPath,
-                locality,
-                weights,
-                enableTagOverride,
-                proxy,
-                connect,
-                created,
-                modified);
+        return with(n -> {
+            n.createIndex = created;
+            n.modifyIndex = modified;
+        });
     }
 
     /**
@@ -105,5 +83,80 @@ public record NodeService(
                         field.getKey().replace("_", "").equalsIgnoreCase("DestinationServiceName"))
                 .map(field -> field.getValue().asText())
                 .toList();
+    }
+
+    /** Creates a service by applying {@code initializer} to a builder with default values. */
+    public static NodeService of(Consumer<Builder> initializer) {
+        var builder = new Builder();
+        initializer.accept(builder);
+        return builder.build();
+    }
+
+    /** Returns a copy of this service after applying {@code changes} to its fields. */
+    public NodeService with(Consumer<Builder> changes) {
+        var builder = new Builder(this);
+        changes.accept(builder);
+        return builder.build();
+    }
+
+    /** The mutable fields of a service that is being built. */
+    public static final class Builder {
+        public String kind = "";
+        public String id = "";
+        public String service = "";
+        public List<String> tags = List.of();
+        public String address = "";
+        public @Nullable SortedMap<String, ServiceAddress> taggedAddresses;
+        public @Nullable SortedMap<String, String> meta;
+        public int port;
+        public @Nullable String socketPath;
+        public @Nullable Locality locality;
+        public Weights weights = Weights.DEFAULT;
+        public boolean enableTagOverride;
+        public JsonNode proxy = MeshSettings.NO_PROXY;
+        public JsonNode connect = MeshSettings.NO_CONNECT;
+        public long createIndex;
+        public long modifyIndex;
+
+        private Builder() {}
+
+        private Builder(NodeService instance) {
+            kind = instance.kind;
+            id = instance.id;
+            service = instance.service;
+            tags = instance.tags;
+            address = instance.address;
+            taggedAddresses = instance.taggedAddresses;
+            meta = instance.meta;
+            port = instance.port;
+            socketPath = instance.socketPath;
+            locality = instance.locality;
+            weights = instance.weights;
+            enableTagOverride = instance.enableTagOverride;
+            proxy = instance.proxy;
+            connect = instance.connect;
+            createIndex = instance.createIndex;
+            modifyIndex = instance.modifyIndex;
+        }
+
+        private NodeService build() {
+            return new NodeService(
+                    kind,
+                    id,
+                    service,
+                    tags,
+                    address,
+                    taggedAddresses,
+                    meta,
+                    port,
+                    socketPath,
+                    locality,
+                    weights,
+                    enableTagOverride,
+                    proxy,
+                    connect,
+                    createIndex,
+                    modifyIndex);
+        }
     }
 }

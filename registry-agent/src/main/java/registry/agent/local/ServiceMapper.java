@@ -59,23 +59,22 @@ final class ServiceMapper {
 
     /** Returns the catalog form of a service, with Raft indexes of 0. */
     static NodeService nodeService(AgentService s) {
-        return new NodeService(
-                s.kind(),
-                s.id(),
-                s.service(),
-                s.tags(),
-                s.address(),
-                orNull(s.taggedAddresses()),
-                orNull(s.meta()),
-                s.port(),
-                s.socketPath(),
-                s.locality(),
-                s.weights(),
-                s.enableTagOverride(),
-                orEmptyObject(s.proxy()),
-                orEmptyObject(s.connect()),
-                0,
-                0);
+        return NodeService.of(n -> {
+            n.kind = s.kind();
+            n.id = s.id();
+            n.service = s.service();
+            n.tags = s.tags();
+            n.address = s.address();
+            n.taggedAddresses = orNull(s.taggedAddresses());
+            n.meta = orNull(s.meta());
+            n.port = s.port();
+            n.socketPath = s.socketPath();
+            n.locality = s.locality();
+            n.weights = s.weights();
+            n.enableTagOverride = s.enableTagOverride();
+            n.proxy = orEmptyObject(s.proxy());
+            n.connect = orEmptyObject(s.connect());
+        });
     }
 
     private static JsonNode orEmptyObject(@Nullable JsonNode settings) {

@@ -123,19 +123,12 @@ public final class AclObjects {
 
     /** Returns the token with its links resolved to IDs; see {@link Kind#resolveLinks}. */
     static AclToken resolveLinks(StateView state, AclToken token) {
-        return new AclToken(
-                token.accessorId(),
-                token.secretId(),
-                token.description(),
-                ROLE.resolveLinks(state, token.roles()),
-                resolveLinks(state, token.grants()),
-                token.local(),
-                token.authMethod(),
-                token.expirationTime(),
-                token.createTime(),
-                "",
-                token.createIndex(),
-                0);
+        return token.with(t -> {
+            t.roles = ROLE.resolveLinks(state, token.roles());
+            t.grants = resolveLinks(state, token.grants());
+            t.hash = "";
+            t.modifyIndex = 0;
+        });
     }
 
     static AclGrants resolveLinks(StateView state, AclGrants grants) {

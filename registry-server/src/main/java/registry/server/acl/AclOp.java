@@ -134,12 +134,12 @@ public sealed interface AclOp<T> extends Op<T> {
                 throw ApiException.rejected("Cannot change expiration time of " + old.accessorId());
             }
             AclToken changed =
-                    token.with(
-                                    token.accessorId(),
-                                    old.secretId(),
-                                    old.expirationTime(),
-                                    old.createTime())
-                            .withAuthMethod(old.authMethod());
+                    token.with(t -> {
+                        t.secretId = old.secretId();
+                        t.expirationTime = old.expirationTime();
+                        t.createTime = old.createTime();
+                        t.authMethod = old.authMethod();
+                    });
             return toJson(
                     tx, AclTables.put(tx, AclObjects.resolveLinks(tx, changed), before.deadline()));
         }

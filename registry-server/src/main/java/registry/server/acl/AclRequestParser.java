@@ -172,8 +172,7 @@ public final class AclRequestParser {
                 throw ApiException.rejected("Cannot change AuthMethod of " + id);
             }
             PolicyTemplates.check(token.grants());
-            return new AclOp.UpdateToken(
-                    token.with(id, token.secretId(), token.expirationTime(), token.createTime()));
+            return new AclOp.UpdateToken(token.with(t -> t.accessorId = id));
         };
     }
 
@@ -222,19 +221,13 @@ public final class AclRequestParser {
             throw ApiException.rejected("Cannot clone a token created from an auth method");
         }
         AclToken token =
-                new AclToken(
-                        "",
-                        "",
-                        description.isEmpty() ? source.description() : description,
-                        source.roles(),
-                        source.grants(),
-                        source.local(),
-                        "",
-                        source.expirationTime(),
-                        "",
-                        "",
-                        0,
-                        0);
+                AclToken.of(t -> {
+                    t.description = description.isEmpty() ? source.description() : description;
+                    t.roles = source.roles();
+                    t.grants = source.grants();
+                    t.local = source.local();
+                    t.expirationTime = source.expirationTime();
+                });
         return create(token, lifetime(token, Duration.ZERO));
     }
 
@@ -260,7 +253,12 @@ public final class AclRequestParser {
                                 ? now.plus(lifetime).toString()
                                 : requested.expirationTime();
         return new AclOp.CreateToken(
-                requested.with(accessorId, secretId, expires, now.toString()),
+                requested.with(t -> {
+                    t.accessorId = accessorId;
+                    t.secretId = secretId;
+                    t.expirationTime = expires;
+                    t.createTime = now.toString();
+                }),
                 lifetime == null ? 0 : Math.max(1, lifetime.toMillis()));
     }
 

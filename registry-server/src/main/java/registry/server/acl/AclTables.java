@@ -164,19 +164,13 @@ public final class AclTables {
             String description,
             AclGrants grants,
             String created) {
-        return new AclToken(
-                accessorId,
-                secretId,
-                description,
-                List.of(),
-                grants,
-                false,
-                "",
-                "",
-                created,
-                "",
-                0,
-                0);
+        return AclToken.of(t -> {
+            t.accessorId = accessorId;
+            t.secretId = secretId;
+            t.description = description;
+            t.grants = grants;
+            t.createTime = created;
+        });
     }
 
     /**

@@ -106,19 +106,17 @@ final class LoginHandler {
         Instant now = server.clock().now();
         Duration ttl = Objects.requireNonNullElse(method.maxTokenTtl(), Duration.ZERO);
         var token =
-                new AclToken(
-                        accessorId(jwt.digest()),
-                        UUID.randomUUID().toString(),
-                        description,
-                        bindings.roles(),
-                        bindings.grants(),
-                        !method.createsGlobalTokens(),
-                        method.name(),
-                        ttl.isZero() ? "" : now.plus(ttl).toString(),
-                        now.toString(),
-                        "",
-                        0,
-                        0);
+                AclToken.of(t -> {
+                    t.accessorId = accessorId(jwt.digest());
+                    t.secretId = UUID.randomUUID().toString();
+                    t.description = description;
+                    t.roles = bindings.roles();
+                    t.grants = bindings.grants();
+                    t.local = !method.createsGlobalTokens();
+                    t.authMethod = method.name();
+                    t.expirationTime = ttl.isZero() ? "" : now.plus(ttl).toString();
+                    t.createTime = now.toString();
+                });
         return new AuthMethodOp.Login(token, ttl.toMillis(), method.modifyIndex());
     }
 

@@ -80,25 +80,14 @@ public record RegistrationValidator(
                         + " and serviceID "
                         + id,
                 s.meta());
-        return new NodeService(
-                s.kind(),
-                id,
-                s.service(),
-                s.tags(),
-                s.address(),
-                s.taggedAddresses() == null || s.taggedAddresses().isEmpty()
-                        ? null
-                        : s.taggedAddresses(),
-                s.meta(),
-                s.port(),
-                s.socketPath(),
-                s.locality(),
-                s.weights(),
-                s.enableTagOverride(),
-                s.proxy(),
-                s.connect(),
-                0,
-                s.modifyIndex());
+        return s.with(n -> {
+            n.id = id;
+            n.taggedAddresses =
+                    s.taggedAddresses() == null || s.taggedAddresses().isEmpty()
+                            ? null
+                            : s.taggedAddresses();
+            n.createIndex = 0;
+        });
     }
 
     /**

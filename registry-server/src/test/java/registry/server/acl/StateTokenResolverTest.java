@@ -98,8 +98,11 @@ final class StateTokenResolverTest {
 
     private static State withToken(Instant expiresAt) {
         AclToken token =
-                AclTables.newToken("", "", "", AclGrants.NONE, "")
-                        .with("accessor", "secret", expiresAt.toString(), "");
+                AclToken.of(t -> {
+                    t.accessorId = "accessor";
+                    t.secretId = "secret";
+                    t.expirationTime = expiresAt.toString();
+                });
         var tx = new Tx(State.empty(), 1, 1);
         var _ = new AclOp.CreateToken(token, Duration.ofDays(1).toMillis()).apply(tx);
         return tx.after();
