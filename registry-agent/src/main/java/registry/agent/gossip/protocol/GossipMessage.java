@@ -2,6 +2,7 @@ package registry.agent.gossip.protocol;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.event.UserEvent;
 import registry.agent.gossip.keyring.KeyringRequest;
@@ -71,14 +72,22 @@ public record GossipMessage(
      */
     public static GossipMessage of(
             @Nullable MemberRecord self, long upMillis, List<MemberRecord> members) {
-        return new GossipMessage(self, upMillis, members, false, null, null, null, null, null);
+        return create(m -> {
+            m.self = self;
+            m.upMillis = upMillis;
+            m.members = members;
+        });
     }
 
     /**
      * Creates a message that introduces the sender and requests the receiver's full member table.
      */
     public static GossipMessage hello(MemberRecord self, long upMillis) {
-        return new GossipMessage(self, upMillis, List.of(), true, null, null, null, null, null);
+        return create(m -> {
+            m.self = self;
+            m.upMillis = upMillis;
+            m.wantsTable = true;
+        });
     }
 
     /**
@@ -86,34 +95,33 @@ public record GossipMessage(
      * values. The copy has no envelope, so it is not addressed to particular nodes.
      */
     public GossipMessage withOriginator(MemberRecord originator, long originatorUpMillis) {
-        return new GossipMessage(
-                originator,
-                originatorUpMillis,
-                members,
-                wantsTable,
-                event,
-                keyringRequest,
-                keyringResponse,
-                comparison,
-                null);
+        return with(m -> {
+            m.self = originator;
+            m.upMillis = originatorUpMillis;
+            m.envelope = null;
+        });
     }
 
     public static GossipMessage event(UserEvent event) {
-        return new GossipMessage(null, 0, List.of(), false, event, null, null, null, null);
+        return create(m -> m.event = event);
     }
 
     public static GossipMessage keyringRequest(KeyringRequest request) {
-        return new GossipMessage(null, 0, List.of(), false, null, request, null, null, null);
+        return create(m -> m.keyringRequest = request);
     }
 
     public static GossipMessage keyringResponse(KeyringResponse response) {
-        return new GossipMessage(null, 0, List.of(), false, null, null, response, null, null);
+        return create(m -> m.keyringResponse = response);
     }
 
     public static GossipMessage comparison(
             MemberRecord self, long upMillis, Comparison comparison, List<MemberRecord> members) {
-        return new GossipMessage(
-                self, upMillis, members, false, null, null, null, comparison, null);
+        return create(m -> {
+            m.self = self;
+            m.upMillis = upMillis;
+            m.members = members;
+            m.comparison = comparison;
+        });
     }
 
     /** Returns this message addressed to the nodes with these IDs. */
@@ -122,16 +130,7 @@ public record GossipMessage(
     }
 
     GossipMessage withEnvelope(Envelope newEnvelope) {
-        return new GossipMessage(
-                self,
-                upMillis,
-                members,
-                wantsTable,
-                event,
-                keyringRequest,
-                keyringResponse,
-                comparison,
-                newEnvelope);
+        return with(m -> m.envelope = newEnvelope);
     }
 
     boolean isFor(String nodeId) {
@@ -149,8 +148,11 @@ public record GossipMessage(
     }
 
     private GossipMessage withoutRecords() {
-        return new GossipMessage(
-                null, 0, List.of(), false, event, keyringRequest, keyringResponse, null, null);
+        return create(m -> {
+            m.event = event;
+            m.keyringRequest = keyringRequest;
+            m.keyringResponse = keyringResponse;
+        });
     }
 
     /**
@@ -160,5 +162,57 @@ public record GossipMessage(
      */
     GossipMessage forForwarding() {
         return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);
+    }
+
+    private static GossipMessage create(Consumer<Builder> initializer) {
+        var builder = new Builder();
+        initializer.accept(builder);
+        return builder.build();
+    }
+
+    private GossipMessage with(Consumer<Builder> changes) {
+        var builder = new Builder(this);
+        changes.accept(builder);
+        return builder.build();
+    }
+
+    /** The mutable fields of a message that is being built. */
+    private static final class Builder {
+        @Nullable MemberRecord self;
+        long upMillis;
+        List<MemberRecord> members = List.of();
+        boolean wantsTable;
+        @Nullable UserEvent event;
+        @Nullable KeyringRequest keyringRequest;
+        @Nullable KeyringResponse keyringResponse;
+        @Nullable Comparison comparison;
+        @Nullable Envelope envelope;
+
+        private Builder() {}
+
+        private Builder(GossipMessage message) {
+            self = message.self;
+            upMillis = message.upMillis;
+            members = message.members;
+            wantsTable = message.wantsTable;
+            event = message.event;
+            keyringRequest = message.keyringRequest;
+            keyringResponse = message.keyringResponse;
+            comparison = message.comparison;
+            envelope = message.envelope;
+        }
+
+        private GossipMessage build() {
+            return new GossipMessage(
+                    self,
+                    upMillis,
+                    members,
+                    wantsTable,
+                    event,
+                    keyringRequest,
+                    keyringResponse,
+                    comparison,
+                    envelope);
+        }
     }
 }
