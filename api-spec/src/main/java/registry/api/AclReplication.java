@@ -36,7 +36,19 @@ public record AclReplication(
 
     /** The status in a datacenter that does not replicate ACLs. */
     public static final AclReplication NONE =
-            new AclReplication(false, false, "", "", 0, 0, 0, NEVER, 0, NEVER, "", List.of());
+            new AclReplication(
+                    /* enabled= */ false,
+                    /* running= */ false,
+                    /* sourceDatacenter= */ "",
+                    /* replicationType= */ "",
+                    /* replicatedIndex= */ 0,
+                    /* replicatedRoleIndex= */ 0,
+                    /* replicatedTokenIndex= */ 0,
+                    /* lastSuccess= */ NEVER,
+                    /* secondsAgo= */ 0,
+                    /* lastError= */ NEVER,
+                    /* lastErrorMessage= */ "",
+                    /* conflicts= */ List.of());
 
     /** Returns a copy with the given conflicts. */
     public AclReplication withConflicts(List<String> newConflicts) {

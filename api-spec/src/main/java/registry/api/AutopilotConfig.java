@@ -31,16 +31,16 @@ public record AutopilotConfig(
         long modifyIndex) {
     public static final AutopilotConfig DEFAULT =
             new AutopilotConfig(
-                    true,
-                    Duration.ofMillis(200),
-                    250,
-                    0,
-                    Duration.ofSeconds(10),
-                    "",
-                    false,
-                    "",
-                    0,
-                    0);
+                    /* cleanupDeadServers= */ true,
+                    /* lastContactThreshold= */ Duration.ofMillis(200),
+                    /* maxTrailingLogs= */ 250,
+                    /* minQuorum= */ 0,
+                    /* serverStabilizationTime= */ Duration.ofSeconds(10),
+                    /* redundancyZoneTag= */ "",
+                    /* disableUpgradeMigration= */ false,
+                    /* upgradeVersionTag= */ "",
+                    /* createIndex= */ 0,
+                    /* modifyIndex= */ 0);
 
     public AutopilotConfig withIndexes(long created, long modified) {
         return new AutopilotConfig(
@@ -52,7 +52,7 @@ public record AutopilotConfig(
                 redundancyZoneTag,
                 disableUpgradeMigration,
                 upgradeVersionTag,
-                created,
-                modified);
+                /* createIndex= */ created,
+                /* modifyIndex= */ modified);
     }
 }

@@ -48,13 +48,13 @@ public record HealthSummary(
         return new HealthSummary(
                 problem.state(),
                 problem.title(),
-                false,
-                true,
-                0,
-                null,
+                /* leader= */ false,
+                /* complete= */ true,
+                /* services= */ 0,
+                /* totals= */ null,
                 List.of(problem),
-                List.of(),
-                List.of());
+                /* serviceStates= */ List.of(),
+                /* serverStates= */ List.of());
     }
 
     /** Returns the entry of a service in {@link #serviceStates}. The name is case-insensitive. */
@@ -269,12 +269,12 @@ public record HealthSummary(
                             state,
                             title,
                             detail,
-                            List.of(),
-                            null,
+                            /* advice= */ List.of(),
+                            /* since= */ null,
                             kind.isDismissible(),
-                            List.of(),
-                            List.of(),
-                            List.of())
+                            /* services= */ List.of(),
+                            /* causes= */ List.of(),
+                            /* symptoms= */ List.of())
                     .withId(id);
         }
 

@@ -25,6 +25,17 @@ public record Member(
     /** Returns a member that reports the protocol versions of Consul 1.9.8. */
     public static Member of(
             String name, String addr, int port, SortedMap<String, String> tags, int status) {
-        return new Member(name, addr, port, tags, status, 1, 5, 2, 2, 5, 4);
+        return new Member(
+                name,
+                addr,
+                port,
+                tags,
+                status,
+                /* protocolMin= */ 1,
+                /* protocolMax= */ 5,
+                /* protocolCur= */ 2,
+                /* delegateMin= */ 2,
+                /* delegateMax= */ 5,
+                /* delegateCur= */ 4);
     }
 }

@@ -58,7 +58,16 @@ public record PreparedQuery(
             @Nullable Map<String, String> serviceMeta,
             boolean connect) {
         public static final ServiceQuery NONE =
-                new ServiceQuery("", Failover.NONE, false, null, "", null, null, null, false);
+                new ServiceQuery(
+                        /* service= */ "",
+                        Failover.NONE,
+                        /* onlyPassing= */ false,
+                        /* ignoreCheckIds= */ null,
+                        /* near= */ "",
+                        /* tags= */ null,
+                        /* nodeMeta= */ null,
+                        /* serviceMeta= */ null,
+                        /* connect= */ false);
 
         public ServiceQuery {
             failover = failover == null ? Failover.NONE : failover;

@@ -59,7 +59,7 @@ public final class RpcProtocols {
                 Thread.ofVirtual().name("rpc-connection-", 0).factory(),
                 id == LAN ? Role.CLIENT : Role.FEDERATED,
                 id == LAN,
-                0);
+                /* featureLevel= */ 0);
     }
 
     private record ClientHandler(Consumer<PeerConnection> onChange)

@@ -95,11 +95,11 @@ public final class ServerStatusPoller implements AutoCloseable {
                 nodeId,
                 handler,
                 MAX_FRAME_BYTES,
-                2 * MAX_FRAME_BYTES,
+                /* maxQueueBytes= */ 2 * MAX_FRAME_BYTES,
                 Thread.ofVirtual().name("status-connection-", 0).factory(),
                 Role.CLIENT,
-                false,
-                0);
+                /* isClusterScoped= */ false,
+                /* featureLevel= */ 0);
     }
 
     /**

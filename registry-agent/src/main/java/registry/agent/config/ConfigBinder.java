@@ -127,8 +127,8 @@ record ConfigBinder(
                             autopilot.getString("redundancy_zone_tag"),
                             autopilot.getBoolean("disable_upgrade_migration"),
                             autopilot.getString("upgrade_version_tag"),
-                            0,
-                            0);
+                            /* createIndex= */ 0,
+                            /* modifyIndex= */ 0);
         });
     }
 

@@ -78,7 +78,17 @@ final class SettingsTable {
                                 : section(inner);
                 keys.put(
                         normalizeKey(key),
-                        new Setting(inner, key, type, "", false, "", "", Effect.STARTUP, "", ""));
+                        new Setting(
+                                /* path= */ inner,
+                                /* name= */ key,
+                                type,
+                                /* range= */ "",
+                                /* positive= */ false,
+                                /* defaultValue= */ "",
+                                /* flag= */ "",
+                                Effect.STARTUP,
+                                /* since= */ "",
+                                /* description= */ ""));
             }
         }
         return new Section(keys);
@@ -96,15 +106,15 @@ final class SettingsTable {
                     default -> Scalar.valueOf(type[0].toUpperCase(Locale.ROOT).replace('-', '_'));
                 };
         return new Setting(
-                prefix + name,
+                /* path= */ prefix + name,
                 name,
                 valueType,
                 range,
                 positive,
-                line[2],
-                line[3],
+                /* defaultValue= */ line[2],
+                /* flag= */ line[3],
                 Effect.valueOf(line[4].toUpperCase(Locale.ROOT)),
-                line[5],
-                line[6]);
+                /* since= */ line[5],
+                /* description= */ line[6]);
     }
 }

@@ -29,11 +29,11 @@ record TlsBinder(Settings settings, Consumer<String> warnings) {
         var tls =
                 new TransportTls.Config(
                         ca(RPC),
-                        pairedFile(RPC, "cert_file"),
+                        /* certificate= */ pairedFile(RPC, "cert_file"),
                         pairedFile(RPC, "key_file"),
                         sectionWith(RPC, "verify_incoming").getBoolean("verify_incoming")
                                 || settings.getBoolean("verify_incoming_rpc"),
-                        settings.section("auto_encrypt").getBoolean("allow_tls"),
+                        /* allowAgents= */ settings.section("auto_encrypt").getBoolean("allow_tls"),
                         sectionWith(RPC, "verify_outgoing").getBoolean("verify_outgoing")
                                 || hostname
                                 || autoEncrypt,

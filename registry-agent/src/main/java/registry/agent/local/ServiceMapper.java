@@ -36,7 +36,7 @@ final class ServiceMapper {
                 taggedAddresses(service),
                 service.weights(),
                 service.enableTagOverride(),
-                null,
+                /* contentHash= */ null,
                 service.proxy(),
                 service.connect(),
                 datacenter);

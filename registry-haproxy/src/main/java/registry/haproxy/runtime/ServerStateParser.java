@@ -79,14 +79,14 @@ final class ServerStateParser {
                         text("srv_addr"),
                         text -> Endpoint.parseAddress(text).orElse(Endpoint.UNUSED.address()));
         return new Slot(
-                number("be_id"),
+                /* backendId= */ number("be_id"),
                 number("srv_id"),
                 text("srv_name"),
                 new Endpoint(address, number("srv_port")),
                 number("srv_admin_state"),
-                number("srv_op_state"),
+                /* operational= */ number("srv_op_state"),
                 number("srv_uweight"),
-                number("srv_time_since_last_change"),
+                /* sinceChange= */ number("srv_time_since_last_change"),
                 number("srv_check_status"),
                 number("srv_agent_state"));
     }

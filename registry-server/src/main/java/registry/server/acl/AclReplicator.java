@@ -262,17 +262,17 @@ public final class AclReplicator implements AutoCloseable {
     synchronized AclReplication status() {
         checkLeading();
         return new AclReplication(
-                true,
-                true,
-                primary.name(),
-                "tokens",
-                index,
-                index,
-                index,
+                /* enabled= */ true,
+                /* running= */ true,
+                /* sourceDatacenter= */ primary.name(),
+                /* replicationType= */ "tokens",
+                /* replicatedIndex= */ index,
+                /* replicatedRoleIndex= */ index,
+                /* replicatedTokenIndex= */ index,
                 lastSuccess,
-                lagStart().until(clock.now()).toSeconds(),
+                /* secondsAgo= */ lagStart().until(clock.now()).toSeconds(),
                 lastError,
-                error,
+                /* lastErrorMessage= */ error,
                 conflicts);
     }
 

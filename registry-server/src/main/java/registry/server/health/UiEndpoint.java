@@ -179,18 +179,18 @@ public final class UiEndpoint {
         NodeService service = first.service();
         return new Summary(
                 service.kind(),
-                service.service(),
+                /* name= */ service.service(),
                 first.node().datacenter(),
                 tags.isEmpty() ? null : tags,
                 nodes,
-                sources.isEmpty() ? null : sources,
-                entries.size(),
-                states.getOrDefault(HealthCheck.PASSING, 0),
-                states.getOrDefault(HealthCheck.WARNING, 0),
-                states.getOrDefault(HealthCheck.CRITICAL, 0),
-                Map.of(),
-                false,
-                false);
+                /* externalSources= */ sources.isEmpty() ? null : sources,
+                /* instanceCount= */ entries.size(),
+                /* checksPassing= */ states.getOrDefault(HealthCheck.PASSING, 0),
+                /* checksWarning= */ states.getOrDefault(HealthCheck.WARNING, 0),
+                /* checksCritical= */ states.getOrDefault(HealthCheck.CRITICAL, 0),
+                /* gatewayConfig= */ Map.of(),
+                /* connectedWithProxy= */ false,
+                /* connectedWithGateway= */ false);
     }
 
     /**

@@ -296,12 +296,12 @@ public final class SerfHealthReconciler {
         log.info("member joined, marking health alive: name={}", member.name());
         registrations.add(
                 new CatalogRegistration(
-                        "",
+                        /* datacenter= */ "",
                         member.id(),
-                        member.name(),
+                        /* node= */ member.name(),
                         member.address(),
                         node == null ? null : node.taggedAddresses(),
-                        node == null ? null : node.meta(),
+                        /* nodeMeta= */ node == null ? null : node.meta(),
                         node == null ? null : node.locality(),
                         service,
                         List.of(SerfHealth.passing(member.name())),

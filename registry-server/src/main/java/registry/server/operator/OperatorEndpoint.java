@@ -259,9 +259,9 @@ public record OperatorEndpoint(
                 server.healthy(),
                 server.stableSince(),
                 server.meta(),
-                server.status(),
-                server.leader() ? "leader" : server.voter() ? "voter" : "non-voter",
-                "voter",
-                false);
+                /* nodeStatus= */ server.status(),
+                /* status= */ server.leader() ? "leader" : server.voter() ? "voter" : "non-voter",
+                /* nodeType= */ "voter",
+                /* readReplica= */ false);
     }
 }

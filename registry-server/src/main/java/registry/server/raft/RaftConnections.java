@@ -152,7 +152,7 @@ final class RaftConnections implements AutoCloseable {
                 MAX_QUEUE_BYTES,
                 Thread.ofPlatform().daemon().name("raft-link-", 0).factory(),
                 Role.SERVER,
-                true,
+                /* isClusterScoped= */ true,
                 featureLevel);
     }
 

@@ -120,8 +120,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
                         body.text("TTL"),
                         combineChecks(legacyChecks, nodeChecks),
                         hasServiceChecks ? serviceChecks : null,
-                        0,
-                        0);
+                        /* createIndex= */ 0,
+                        /* modifyIndex= */ 0);
         body.ignore("ID", "Datacenter", "CreateIndex", "ModifyIndex");
         return session;
     }

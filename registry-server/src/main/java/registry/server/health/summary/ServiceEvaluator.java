@@ -126,13 +126,13 @@ final class ServiceEvaluator {
             failedAttempt(checks.name()).ifPresent(symptoms::add);
         }
         return new Service(
-                describe(checks, verdict),
+                /* health= */ describe(checks, verdict),
                 describe(checks, byChecks),
                 verdict.kind() != null ? verdict.kind() : byChecks.kind(),
                 isNew ? NEVER_PASSED : verdict.reason(),
                 isNew ? Code.NEVER_PASSED : null,
                 checks.failures(),
-                "",
+                /* departedNode= */ "",
                 checks.unhealthy(),
                 symptoms);
     }
@@ -326,13 +326,13 @@ final class ServiceEvaluator {
         return new ServiceState(
                 checks.name(),
                 verdict.state(),
-                HealthMessages.describeState(List.of(checks.name()), verdict.state()),
+                /* title= */ HealthMessages.describeState(List.of(checks.name()), verdict.state()),
                 verdict.detail(),
                 verdict.state() == HEALTHY
                         ? null
                         : earliest(verdict.since(), recordedSince(checks.name(), verdict.state())),
-                Collections.frequency(checks.conditions(), CheckSeverity.NONE),
-                checks.conditions().size(),
+                /* healthy= */ Collections.frequency(checks.conditions(), CheckSeverity.NONE),
+                /* instances= */ checks.conditions().size(),
                 checks.failures().stream()
                         .limit(ServiceState.MAX_CAUSES)
                         .map(CheckEvaluator.Failure::cause)
@@ -478,24 +478,24 @@ final class ServiceEvaluator {
                 new ServiceState(
                         name,
                         health,
-                        HealthMessages.describeState(List.of(name), health),
+                        /* title= */ HealthMessages.describeState(List.of(name), health),
                         detail + HealthMessages.failover(backups),
                         since,
-                        0,
-                        0,
-                        List.of(),
+                        /* healthy= */ 0,
+                        /* instances= */ 0,
+                        /* causes= */ List.of(),
                         balancers.backendKeys(name));
         boolean isNew = health == DOWN && isNew(name, !leftWithNode);
         boolean isOutage = health == DOWN && !isNew;
         return new Service(
-                absent,
-                absent,
+                /* health= */ absent,
+                /* byChecks= */ absent,
                 departedNode.isEmpty() ? Kind.NO_INSTANCES : null,
                 isNew ? NEVER_PASSED : reason,
                 isNew ? Code.NEVER_PASSED : null,
-                List.of(),
+                /* failures= */ List.of(),
                 departedNode,
-                Set.of(),
+                /* unhealthy= */ Set.of(),
                 symptoms(
                         name,
                         isOutage,
