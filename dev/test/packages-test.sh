@@ -167,11 +167,11 @@ part_one() {
     on_host one 'test "$(ps -o user= -C registry)" = registry'
     # Check that nearly all classes are loaded from the AOT cache.
     on_host one 'REGISTRY_JAVA_OPTS=-Xlog:class+load:file=/tmp/classes registry members >/dev/null
-        test "$(grep -c "shared objects file" /tmp/classes)" -gt 2000 && test "$(grep -vc "shared objects file" /tmp/classes)" -lt 500'
+        test "$(grep -c "shared objects file" /tmp/classes)" -gt 2000; test "$(grep -vc "shared objects file" /tmp/classes)" -lt 500'
     on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 220000'
     on_host one 'man() { zcat "/usr/share/man/man1/$1.1.gz"; }; man registry | grep -q "^.SH COMMANDS"
         . /usr/share/bash-completion/completions/registry; COMP_LINE="registry mem" COMP_POINT=12; _registry; test "${COMPREPLY[*]}" = members'
-    on_host one 'grep -q "^#compdef registry" /usr/share/zsh/*/_registry && grep -q "^complete " /usr/share/fish/vendor_completions.d/registry.fish'
+    on_host one 'grep -q "^#compdef registry" /usr/share/zsh/*/_registry; grep -q "^complete " /usr/share/fish/vendor_completions.d/registry.fish'
 
     say 'one: stopping the unit is not a failure, and the watchdog restarts a hung agent'
     on_host one 'systemctl stop registry; test "$(systemctl is-active registry)" = inactive'
@@ -187,8 +187,8 @@ part_one() {
 
     follow "$install_page" Uninstall
     on_host one 'rm /etc/consul.d/{00-setup.hcl,ssh.json} /var/lib/registry-snapshots/*.snap; rmdir /etc/consul.d /var/lib/registry-snapshots
-        find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort | comm -13 /var/cache/before - \
-            | grep -vE "^/(tmp|root|run|dev|proc|sys|etc/(passwd|group|shadow|gshadow|subuid|subgid)-?$|var/tmp|var/lib/(apt|systemd))" >/tmp/left || true
+        find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort | comm -13 /var/cache/before - >/tmp/added
+        grep -vE "^/(tmp|root|run|dev|proc|sys|etc/(passwd|group|shadow|gshadow|subuid|subgid)-?$|var/tmp|var/lib/(apt|systemd))" /tmp/added >/tmp/left || true
         test ! -s /tmp/left || { cat /tmp/left; exit 1; }' || die "files remain after the packages were removed"
     say 'one: ok'
 }
@@ -330,9 +330,9 @@ part_cluster() {
     on_host web1 'id=$(curl -sf -X PUT -d "{\"NodeChecks\": []}" localhost:8500/v1/session/create | jq -r .ID)
         curl -sf -X PUT "localhost:8500/v1/kv/restart?acquire=$id" | grep -q true
         systemctl stop registry'
-    on_host s1 'curl -sf localhost:8500/v1/catalog/service/web | jq -e "length == 2" >/dev/null' || die "stopping the agent deregistered its service"
+    on_host s1 'curl -sf localhost:8500/v1/catalog/service/web | jq length | grep -qx 2' || die "stopping the agent deregistered its service"
     on_host web1 'systemctl start registry'
-    within 60 web1 'curl -sf localhost:8500/v1/kv/restart | jq -e ".[0].Session" && registry status'
+    within 60 web1 'curl -sf localhost:8500/v1/kv/restart | jq -en "input[0].Session"; registry status'
     say 'cluster: ok'
 }
 
@@ -380,11 +380,11 @@ part_upgrade() {
     repeat_while "$work/servers" "$work/reads" on_host web2 'curl -sSf -m 20 "localhost:8500/v1/kv/kept?consistent" && curl -sSf -m 20 "localhost:8500/v1/health/service/web?passing" | grep -q web' &
     repeat_while "$work/all" "$work/requests" on_host web2 "$site -m 20" &
     # Retry, because this server is also restarted.
-    repeat_while "$work/all" "$work/instances" on_host s1 'curl -sSf --retry 9 --retry-delay 1 --retry-all-errors "localhost:8500/v1/health/service/web?passing" | jq -e "length == 2"' &
+    repeat_while "$work/all" "$work/instances" on_host s1 'curl -sSf --retry 60 --retry-delay 1 --retry-all-errors "localhost:8500/v1/health/service/web?passing" | jq length | grep -x 2' &
     follow "$upgrade_page"
     rm "$work/all"
     for name in s1 s2 s3 web1 web2; do
-        on_host "$name" "dpkg-query -W registry-agent | grep -qF '$version+new' && systemctl is-active registry
+        on_host "$name" "dpkg-query -W registry-agent | grep -qF '$version+new'; systemctl is-active registry
             readlink /proc/\$(systemctl show -p MainPID --value registry)/exe | grep 'runtime/bin/java\$'" >"$work/last" 2>&1 \
             || die "$name does not run the new version: $(cat "$work/last")"
     done
@@ -439,9 +439,11 @@ END
         done
     done
     sleep 5
-    [[ -z $(query "$firing") ]] || die "alerts are firing for a healthy cluster: $(query "$firing")"
+    query "$firing" >"$work/last"
+    [[ ! -s $work/last ]] || die "alerts are firing for a healthy cluster: $(cat "$work/last")"
     on_host s3 'systemctl stop registry'
-    on_host web1 'systemctl stop web' && on_host web2 'systemctl stop web'
+    on_host web1 'systemctl stop web'
+    on_host web2 'systemctl stop web'
     local end=$((SECONDS + 90)) wanted=$'HaproxyServiceWithoutInstances\nRegistryAgentDown\nRegistryServerMissing\nRegistryServerUnhealthy\nRegistryServicesDown'
     until [[ $(query "$firing") == "$wanted" ]]; do
         ((SECONDS < end)) || die "expected these alerts: $wanted, but found: $(query "$firing")"

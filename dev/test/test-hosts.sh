@@ -85,6 +85,7 @@ boot() {
 }
 
 # Runs the script $2 on the host $1, as root in /root, with the variables that documented commands have exported.
+# The script runs with "set -e", which ignores a failure before "&&" or after "!" except in the last command.
 on_host() {
     nsenter --target "${pids[$1]}" --mount --pid --cgroup --uts --ipc --net --root --wd \
         env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
