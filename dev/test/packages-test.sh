@@ -4,7 +4,7 @@
 # root, debootstrap, openssl, Python 3 and rpm. The first run downloads Debian's packages.
 #   dev/test/packages-test.sh          runs all parts
 #   dev/test/packages-test.sh PART...  runs only the named parts. Name them in this order:
-#                                 one article cluster haproxy upgrade alerts rpm migration
+#                                 one legacy cluster haproxy upgrade alerts rpm migration
 #   EARLIER=/DIR dev/test/packages-test.sh cluster upgrade     starts with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -193,47 +193,21 @@ part_one() {
     say 'one: ok'
 }
 
-# Checks that the commands of a 2014 article about Consul and HAProxy work without changes.
-part_article() {
-    boot article 10.0.0.11
-    on_host article 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb haproxy python3' >"$work/last" 2>&1 || die "$(cat "$work/last")"
-    on_host article 'cat >/etc/consul.d/web.json <<END
-{
-  "service": {
-    "name": "web-frontend",
-    "tags": ["rails"],
-    "port": 80,
-    "check": {
-      "script": "curl localhost:80 >/dev/null 2>&1",
-      "interval": "10s"
-    }
-  }
-}
-END
-cat >/usr/local/bin/update_haproxy.sh <<"END"
-#!/bin/bash
-# Query Consul for healthy services
-NODES=$(curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r ".[].Address")
-
-# Generate the HAProxy config block
-echo "backend web-cluster" > /etc/haproxy/haproxy_backend.cfg
-for ip in $NODES; do
-    echo "    server $ip $ip:80 check" >> /etc/haproxy/haproxy_backend.cfg
-done
-
-# Reload HAProxy smoothly
-service haproxy reload
-END
-chmod +x /usr/local/bin/update_haproxy.sh
-systemd-run --unit web python3 -m http.server 80
-systemd-run --unit agent consul agent -server -bootstrap-expect 1 -data-dir /tmp/consul -node=agent-one -config-dir /etc/consul.d
-' >"$work/last" 2>&1
-    within 60 article "$leader"
-    on_host article 'systemd-run --unit watch consul watch -type=service -service=web-frontend /usr/local/bin/update_haproxy.sh' >"$work/last" 2>&1
-    within 60 article 'grep -q "server 10.0.0.11 10.0.0.11:80 check" /etc/haproxy/haproxy_backend.cfg'
-    within 60 article 'journalctl -u haproxy | grep -qi reload'
-    within 60 article 'test "$(curl -s localhost:8500/v1/health/checks/web-frontend | jq -r ".[].Status")" = passing'
-    say 'article: ok'
+# Runs the setup of LegacyRecipeIT with the packages and a real HAProxy.
+part_legacy() {
+    boot legacy 10.0.0.11
+    cp it-tests/src/test/resources/legacy/* "$work/legacy/root/root"
+    on_host legacy 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb haproxy python3
+        cp shop.json /etc/consul.d
+        install write-backend.sh /usr/local/bin
+        systemd-run --unit web python3 -m http.server 80
+        systemd-run --unit agent consul agent -server -bootstrap-expect 1 -data-dir /tmp/consul -node=shop1 -config-dir /etc/consul.d' >"$work/last" 2>&1 || die "$(cat "$work/last")"
+    within 60 legacy "$leader"
+    on_host legacy 'systemd-run --unit watch consul watch -type=service -service=shop /usr/local/bin/write-backend.sh' >"$work/last" 2>&1
+    within 60 legacy 'grep -q "server shop1 10.0.0.11:80 check" /etc/haproxy/shop.cfg'
+    within 60 legacy 'journalctl -u haproxy | grep -qi reload'
+    within 60 legacy 'test "$(curl -s localhost:8500/v1/health/checks/shop | jq -r ".[].Status")" = passing'
+    say 'legacy: ok'
 }
 
 # Repeats the command $3... while the file $1 exists, and appends each failure to the file $2.
@@ -545,7 +519,7 @@ END
 }
 
 parts=("$@")
-((${#parts[@]})) || parts=(one article cluster haproxy upgrade alerts rpm migration)
+((${#parts[@]})) || parts=(one legacy cluster haproxy upgrade alerts rpm migration)
 for part in "${parts[@]}"; do
     "part_$part"
 done

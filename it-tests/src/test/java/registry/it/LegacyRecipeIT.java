@@ -15,41 +15,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the unmodified commands of a 2014 tutorial for Consul 0.3 and HAProxy, with {@code consul}
- * as a symlink to the launcher. A sandbox allows the test to use the tutorial's ports (80 and 8500)
- * and paths (/tmp/consul and /etc/consul.d).
+ * Runs a setup in the style of Consul 0.3: a check with the {@code script} key, and a watch whose
+ * handler writes an HAProxy backend. {@code consul} is a symlink to the launcher. A sandbox allows
+ * the test to use the usual ports (80 and 8500) and paths (/tmp/consul and /etc/consul.d).
  */
 final class LegacyRecipeIT {
-    private static final String WEB_JSON =
-            """
-            {
-              "service": {
-                "name": "web-frontend",
-                "tags": ["rails"],
-                "port": 80,
-                "check": {
-                  "script": "curl localhost:80 >/dev/null 2>&1",
-                  "interval": "10s"
-                }
-              }
-            }
-            """;
-
-    private static final String UPDATE_HAPROXY =
-            """
-            #!/bin/bash
-            # Query Consul for healthy services
-            NODES=$(curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[].Address')
-
-            # Generate the HAProxy config block
-            echo "backend web-cluster" > /etc/haproxy/haproxy_backend.cfg
-            for ip in $NODES; do
-                echo "    server $ip $ip:80 check" >> /etc/haproxy/haproxy_backend.cfg
-            done
-
-            # Reload HAProxy smoothly
-            service haproxy reload
-            """;
+    private static final Path FILES = Path.of("src/test/resources/legacy");
 
     /**
      * A replacement for the {@code service} command that logs its arguments, because the sandbox
@@ -94,11 +65,14 @@ final class LegacyRecipeIT {
     }
 
     @Test
-    void tutorialCommandsWorkUnmodified() throws Exception {
-        install("/usr/local/bin/update_haproxy.sh", UPDATE_HAPROXY, "755");
+    void watchReloadsHaproxyWhenScriptCheckFails() throws Exception {
+        install(
+                "/usr/local/bin/write-backend.sh",
+                Files.readString(FILES.resolve("write-backend.sh")),
+                "755");
         install("/usr/local/bin/service", SERVICE, "755");
         sh("rm -rf /etc/consul.d");
-        install("/etc/consul.d/web.json", WEB_JSON, "644");
+        install("/etc/consul.d/shop.json", Files.readString(FILES.resolve("shop.json")), "644");
         // This command does not delete the directories from the host, because the sandbox mounts
         // an overlay file system on /tmp and /etc.
         sh("rm -rf /tmp/consul /etc/haproxy && mkdir /etc/haproxy");
@@ -112,28 +86,27 @@ final class LegacyRecipeIT {
 
         start(
                 "agent",
-                "consul agent -server -bootstrap-expect 1 -data-dir /tmp/consul -node=agent-one -config-dir /etc/consul.d");
+                "consul agent -server -bootstrap-expect 1 -data-dir /tmp/consul -node=shop1 -config-dir /etc/consul.d");
         await().untilAsserted(() ->
                 assertThat(
                                 outputOf(
-                                        "curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[].Address'"))
+                                        "curl -s http://127.0.0.1:8500/v1/catalog/service/shop | jq -r '.[].Address'"))
                         .as(log("agent"))
                         .isEqualTo(Sandbox.ADDRESS));
         assertThat(
                         outputOf(
-                                "curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[0].ServiceTags[0]'"))
-                .isEqualTo("rails");
+                                "curl -s http://127.0.0.1:8500/v1/catalog/service/shop | jq -r '.[0].ServiceTags[0]'"))
+                .isEqualTo("blue");
 
         Process watch =
                 start(
                         "watch",
-                        "consul watch -type=service -service=web-frontend /usr/local/bin/update_haproxy.sh");
+                        "consul watch -type=service -service=shop /usr/local/bin/write-backend.sh");
         await().untilAsserted(() -> assertThat(reloads()).as(log("watch")).isPositive());
-        // The handler rewrites the file in several steps when the check's first result arrives.
-        String backend = "backend web-cluster\n    server 10.77.0.10 10.77.0.10:80 check\n";
+        // The handler rewrites the file when the check's first result arrives.
+        String backend = "backend shop\n    server shop1 10.77.0.10:80 check\n";
         await().untilAsserted(() ->
-                assertThat(sandbox.sh("cat /etc/haproxy/haproxy_backend.cfg").out())
-                        .isEqualTo(backend));
+                assertThat(sandbox.sh("cat /etc/haproxy/shop.cfg").out()).isEqualTo(backend));
         await().untilAsserted(() -> assertThat(checkStatus()).isEqualTo("passing"));
 
         long before = reloads();
@@ -147,8 +120,7 @@ final class LegacyRecipeIT {
     }
 
     private String checkStatus() {
-        return outputOf(
-                "curl -s http://127.0.0.1:8500/v1/health/checks/web-frontend | jq -r '.[].Status'");
+        return outputOf("curl -s http://127.0.0.1:8500/v1/health/checks/shop | jq -r '.[].Status'");
     }
 
     /** Returns how many times the watch handler has run {@code service haproxy reload}. */

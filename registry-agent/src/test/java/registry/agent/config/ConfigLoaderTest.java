@@ -341,13 +341,12 @@ class ConfigLoaderTest {
             sources.file("web.json", new String(in.readAllBytes(), StandardCharsets.UTF_8));
         }
         ServiceDefinition service = sources.config().definitions().services().getFirst();
-        assertThat(service.id()).isEqualTo("web-frontend");
-        assertThat(service.name()).isEqualTo("web-frontend");
-        assertThat(service.tags()).containsExactly("rails");
+        assertThat(service.id()).isEqualTo("web");
+        assertThat(service.name()).isEqualTo("web");
+        assertThat(service.tags()).containsExactly("blue");
         assertThat(service.port()).isEqualTo(80);
         CheckDefinition check = service.checks().getFirst();
-        assertThat(check.args())
-                .containsExactly("/bin/sh", "-c", "curl localhost:80 >/dev/null 2>&1");
+        assertThat(check.args()).containsExactly("/bin/sh", "-c", "pgrep nginx >/dev/null");
         assertThat(check.interval()).isEqualTo(Duration.ofSeconds(10));
         assertThat(check.type()).isEqualTo("script");
     }
