@@ -42,6 +42,7 @@ Summary: consul command and service for registry
 BuildArch: noarch
 AutoReqProv: no
 Requires: registry-agent >= 0.9.0~
+Requires(post): registry-agent
 Conflicts: consul
 %description -n registry-as-consul
 Provides /usr/bin/consul and consul.service, so that existing scripts and systemd units work unchanged.
@@ -94,6 +95,10 @@ if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
     systemctl try-restart registry-haproxy.service || :
 fi
+
+%post -n registry-as-consul
+# Configurations for HashiCorp's package expect this directory. An existing one may hold Consul's data.
+[ -e /opt/consul ] || [ -L /opt/consul ] || install -d -m 700 -o registry -g registry /opt/consul
 
 %preun -n registry-as-consul
 if [ $1 = 0 ] && [ -d /run/systemd/system ]; then

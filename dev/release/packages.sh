@@ -104,7 +104,8 @@ ln -s registry "$consul/$bash_completions/consul"
 ln -s registry.fish "$consul/$fish_completions/consul.fish"
 ln -s registry.1.gz "$consul/usr/share/man/man1/consul.1.gz"
 sed -e 's,/usr/bin/registry,/usr/bin/consul,' -e 's,^Description=.*,Description=registry agent (replaces Consul),' \
-    -e '/^\[Unit\]/a Conflicts=registry.service' "$agent/$units/registry.service" >"$consul/$units/consul.service"
+    -e '/^\[Unit\]/a Conflicts=registry.service' -e '/^EnvironmentFile=/a EnvironmentFile=-/etc/consul.d/consul.env' \
+    "$agent/$units/registry.service" >"$consul/$units/consul.service"
 
 for package in registry-agent registry-haproxy registry-as-consul; do
     doc=$out/$package/usr/share/doc/$package

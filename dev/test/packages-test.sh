@@ -4,7 +4,7 @@
 # root, debootstrap, openssl, Python 3 and rpm. The first run downloads Debian's packages.
 #   dev/test/packages-test.sh          runs all parts
 #   dev/test/packages-test.sh PART...  runs only the named parts. Name them in this order:
-#                                 one legacy cluster haproxy upgrade alerts rpm migration
+#                                 one consul legacy cluster haproxy upgrade alerts rpm migration
 #   EARLIER=/DIR dev/test/packages-test.sh cluster upgrade     starts with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -186,11 +186,35 @@ part_one() {
     on_host one 'consul leave; sleep 2; test "$(systemctl is-active consul)" = inactive && apt purge registry-as-consul' >"$work/last" 2>&1
 
     follow "$install_page" Uninstall
-    on_host one 'rm /etc/consul.d/{00-setup.hcl,ssh.json} /var/lib/registry-snapshots/*.snap; rmdir /etc/consul.d /var/lib/registry-snapshots
+    on_host one 'rm /etc/consul.d/{00-setup.hcl,ssh.json} /var/lib/registry-snapshots/*.snap; rmdir /etc/consul.d /opt/consul /var/lib/registry-snapshots
         find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort | comm -13 /var/cache/before - >/tmp/added
         grep -vE "^/(tmp|root|run|dev|proc|sys|etc/(passwd|group|shadow|gshadow|subuid|subgid)-?$|var/tmp|var/lib/(apt|systemd))" /tmp/added >/tmp/left || true
         test ! -s /tmp/left || { cat /tmp/left; exit 1; }' || die "files remain after the packages were removed"
     say 'one: ok'
+}
+
+# Sets up a new host with files that were written for HashiCorp's package.
+part_consul() {
+    boot consul 10.0.0.16
+    on_host consul 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb
+        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1" >/etc/consul.d/consul.hcl
+        echo SITE=north >/etc/consul.d/consul.env
+        systemctl enable --now consul' >"$work/last" 2>&1 || die "$(cat "$work/last")"
+    within 60 consul "$leader"
+    on_host consul 'set -x
+        grep -zx SITE=north "/proc/$(systemctl show -p MainPID --value consul)/environ"
+        test "$(systemctl show -p ProtectHome -p ProtectSystem -p User consul | sort | xargs)" = "ProtectHome=yes ProtectSystem=full User=registry"
+        apt purge registry-as-consul
+        test -d /opt/consul/db
+        # An existing directory keeps its owner and mode.
+        chown nobody /opt/consul; chmod 751 /opt/consul
+        apt install ./registry-as-consul_*.deb
+        test "$(stat -c "%a %U" /opt/consul)" = "751 nobody"
+        # A link to a disk that is not mounted stays too.
+        rm -r /opt/consul; ln -s /mnt/consul /opt/consul
+        dpkg -i registry-as-consul_*.deb
+        test -L /opt/consul' >"$work/last" 2>&1 || die "$(cat "$work/last")"
+    say 'consul: ok'
 }
 
 # Runs the setup of LegacyRecipeIT with the packages and a real HAProxy.
@@ -442,6 +466,7 @@ part_rpm() {
     ip address add 10.0.0.12/24 dev switch
     chroot "$root" sh -ec '
         test "$(stat -c "%a %U:%G" /etc/consul.d)" = "750 root:registry"
+        test "$(stat -c "%a %U:%G" /opt/consul)" = "700 registry:registry"
         registry setup -server -acl=false -bind=127.0.0.1
         su -s /bin/sh registry -c "registry validate /etc/consul.d"
         registry-haproxy run --help >/dev/null
@@ -519,11 +544,11 @@ END
 }
 
 parts=("$@")
-((${#parts[@]})) || parts=(one legacy cluster haproxy upgrade alerts rpm migration)
+((${#parts[@]})) || parts=(one consul legacy cluster haproxy upgrade alerts rpm migration)
 for part in "${parts[@]}"; do
     "part_$part"
 done
-if ((${#parts[@]} == 8)); then
+if (($# == 0)); then
     written=$(grep -h '^```sh ' "$install_page" "$cluster_page" "$upgrade_page" | grep -vcE ' (run|example)$')
     ((blocks == written)) || die "only $blocks of the $written documented blocks were run"
 fi
