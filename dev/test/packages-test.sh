@@ -479,67 +479,141 @@ part_rpm() {
     say 'rpm: ok'
 }
 
-# Installs the package on the host $1, next to a stub of Consul's service and command, and applies the migration guide's
-# change of user. The stub command copies a saved snapshot.
 migration_page=docs/guides/migrate-from-consul.md
+consul_key=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=
+
+# Installs the package on the host $1, next to stubs of Consul and Nomad, and prepares the units as the migration guide
+# describes. The stub of the consul command copies a saved snapshot.
 install_next_to_consul() {
-    sed -n '/^```ini/,/^```$/{/```/!p}' "$migration_page" >"$work/$1/root/root/override.conf"
+    local root=$work/$1/root copied_keys
+    cat >"$root/etc/systemd/system/consul.service" <<END
+[Service]
+User=consul
+RuntimeDirectory=consul
+PermissionsStartOnly=true
+ExecStartPre=/usr/bin/touch /run/consul/prepared
+ExecStart=/bin/sleep infinity
+[Install]
+WantedBy=multi-user.target
+END
+    cat >"$root/etc/systemd/system/nomad.service" <<END
+[Unit]
+Wants=consul.service
+Requires=consul.service
+After=consul.service
+[Service]
+ExecStart=/bin/sleep infinity
+[Install]
+WantedBy=multi-user.target
+END
+    copied_keys=$(grep -o '| Its .*' "$migration_page" | grep -oE '`\w+`' | tr -d '`' | paste -sd '|')
+    {
+        sed -n '/^```ini/,/^```$/{/```/!p}' "$migration_page"
+        grep -E "^($copied_keys)=" "$root/etc/systemd/system/consul.service"
+    } >"$root/root/override.conf"
     on_host "$1" '
         printf "#!/bin/sh\n[ x\$2 != xsave ] || cp /root/plain.snap \$3\n" >/usr/bin/consul; chmod +x /usr/bin/consul
-        printf "[Service]\nUser=consul\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n" >/etc/systemd/system/consul.service
-        systemctl daemon-reload; systemctl enable --now consul
+        systemctl daemon-reload; systemctl enable --now consul nomad
         find /etc/consul.d -printf "%p %m %u:%g %s\n" >before
         apt install ./registry-agent_*.deb
         find /etc/consul.d -printf "%p %m %u:%g %s\n" | diff before -
-        install -D -m 644 override.conf /etc/systemd/system/registry.service.d/override.conf; systemctl daemon-reload' >"$work/last" 2>&1 || die "$1: $(cat "$work/last")"
+        install -D -m 644 override.conf /etc/systemd/system/registry.service.d/override.conf
+        systemctl list-dependencies --reverse consul | grep nomad.service
+        sed -Ei "/^(Wants|Requires)=/s/consul.service//; s/^After=.*/& registry.service/" /etc/systemd/system/nomad.service
+        systemctl daemon-reload' >"$work/last" 2>&1 || die "$1: $(cat "$work/last")"
 }
 
-# Runs each command of the migration guide on a server with data from a real Consul. Also switches a client agent, whose
-# configuration follows HashiCorp's deployment guide and therefore does not mention "server".
-part_migration() {
-    local data=consul-data/src/test/resources/consul line block='' inside='' encrypt=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=
-    boot migration 10.0.0.13
-    boot client 10.0.0.14
-    cp "$data/plain.snap" "$data/plain-data-dir.tar.gz" "$work/migration/root/root"
-    on_host migration '
-        useradd --system --shell /bin/false consul
-        tar -xzf plain-data-dir.tar.gz; mv plain /opt/consul; chmod 700 /opt/consul; mkdir /etc/consul.d
-        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1 node_name = \"n1\" encrypt = \"'$encrypt'\"" >/etc/consul.d/consul.hcl
-        chown -R consul:consul /opt/consul /etc/consul.d; chmod 640 /etc/consul.d/consul.hcl'
-    on_host client '
-        useradd --system --shell /bin/false consul
-        install -d -o consul -g consul /opt/consul; mkdir /etc/consul.d; touch /etc/consul.d/consul.env
-        cat >/etc/consul.d/consul.hcl <<END
+# Starts the host $1 with the address $2 and the files of a Consul client agent whose data_dir is $3. As in HashiCorp's
+# deployment guide, the configuration does not mention "server". None of its paths works under the unchanged unit.
+boot_consul_client() {
+    boot "$1" "$2"
+    on_host "$1" "useradd --system --shell /bin/false consul; install -d -o consul -g consul $3
+        install -D /usr/bin/test /home/billing/test
+        install -D -m 640 -g consul /dev/null /etc/consul.d/consul.hcl; touch /etc/consul.d/consul.env"
+    cat >"$work/$1/root/etc/consul.d/consul.hcl" <<END
 datacenter = "dc1"
-data_dir   = "/opt/consul"
-encrypt    = "'$encrypt'"
+data_dir   = "$3"
+pid_file   = "/run/consul/consul.pid"
+encrypt    = "$consul_key"
 retry_join = ["10.0.0.13"]
 performance {
   raft_multiplier = 1
 }
+enable_local_script_checks = true
+service {
+  name = "billing"
+  check {
+    args     = ["/home/billing/test", "-e", "/run/consul/prepared"]
+    interval = "1s"
+  }
+}
 END
-        echo "{\"service\": {\"name\": \"billing\", \"port\": 80}}" >/etc/consul.d/billing.json
-        chgrp consul /etc/consul.d/consul.hcl; chmod 640 /etc/consul.d/consul.hcl'
-    install_next_to_consul migration
-    install_next_to_consul client
-    # shellcheck disable=SC2094 # The loop only reads the page.
-    while IFS= read -r line <&3; do
-        case $line in
+    install_next_to_consul "$1"
+}
+
+# Waits until the client agent on the host $1 works under the unit $2. Nomad must be running, and the unit $3 must not.
+await_migrated_client() {
+    within 60 "$1" "set -x; unit=$2 other=$3"'
+        test "$(systemctl is-active $unit nomad $other | xargs)" = "active active inactive"
+        pid=$(systemctl show -p MainPID --value $unit)
+        test "$(cat /run/consul/consul.pid)" = "$pid"
+        test "$(ps -o user= -p "$pid")" = consul
+        curl -sSf localhost:8500/v1/agent/health/service/name/billing
+        curl -sSf "localhost:8500/v1/health/service/billing?passing" | jq -r ".[].Node.Node" | grep -x "$HOSTNAME"'
+    within 60 migration "registry members | grep -E '^$1 .* alive +client '"
+}
+
+# Runs the shell blocks in the lines $2 of the migration guide on the host $1. $2 is an address range of sed.
+follow_migration() {
+    local line block='' inside='' count=0
+    while IFS= read -r line; do
+        case $inside$line in
             '```sh') inside=yes block= ;;
-            '```')
-                [[ -z $inside ]] || on_host migration "$block" >"$work/last" 2>&1 || die "$block$(cat "$work/last")"
-                inside=
+            'yes```')
+                on_host "$1" "$block" >"$work/last" 2>&1 || die "$1: $block$(cat "$work/last")"
+                inside='' count=$((count + 1))
                 ;;
             *) block+=$line$'\n' ;;
         esac
-        if [[ $line == '```' && $block == *$'registry kv get -keys\n' ]]; then
-            on_host migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
-            on_host migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul would start again at the next boot"
-            on_host client "$(sed -n '/^## 4\./,/^## 5\./{/^systemctl/p}' "$migration_page")" >"$work/last" 2>&1 || die "client: $(cat "$work/last")"
-            within 60 migration 'registry members | grep -E "^client .* alive +client "; registry catalog services -node=client | grep -x billing'
-            on_host client 'test "$(ps -o user= -C registry)" = consul' || die "client: the agent does not run as consul"
-        fi
-    done 3<"$migration_page"
+    done < <(sed -n "$2p" "$migration_page")
+    ((count)) || die "the migration guide has no commands in $2"
+}
+
+# Runs each command of the migration guide on a server with data from a real Consul, and switches two client agents.
+part_migration() {
+    local data=consul-data/src/test/resources/consul name
+    boot migration 10.0.0.13
+    cp "$data/plain.snap" "$data/plain-data-dir.tar.gz" "$work/migration/root/root"
+    on_host migration '
+        useradd --system --shell /bin/false consul
+        tar -xzf plain-data-dir.tar.gz; mv plain /opt/consul; chmod 700 /opt/consul; mkdir /etc/consul.d
+        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1 node_name = \"n1\" encrypt = \"'$consul_key'\"" >/etc/consul.d/consul.hcl
+        chown -R consul:consul /opt/consul /etc/consul.d; chmod 640 /etc/consul.d/consul.hcl'
+    install_next_to_consul migration
+    boot_consul_client client1 10.0.0.14 /usr/local/consul
+    boot_consul_client client2 10.0.0.15 /home/consul
+
+    follow_migration migration '1,/^## Migrate federated/'
+    on_host migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
+    on_host migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul would start again at the next boot"
+    for name in client1 client2; do
+        follow_migration "$name" '/^## 4\./,/^## 5\./'
+        await_migrated_client "$name" registry consul
+    done
+
+    say 'client1: Nomad does not start Consul after a reboot'
+    power_off client1
+    boot client1 10.0.0.14
+    await_migrated_client client1 registry consul
+
+    say 'client2: the unit of registry-as-consul works with the same drop-in'
+    on_host client2 'rm /usr/bin/consul /etc/systemd/system/consul.service
+        apt install ./registry-as-consul_*.deb
+        install -D -m 644 override.conf /etc/systemd/system/consul.service.d/override.conf
+        systemctl disable --now registry; systemctl enable --now consul' >"$work/last" 2>&1 || die "client2: $(cat "$work/last")"
+    await_migrated_client client2 consul registry
+
+    follow_migration migration '/^## Migrate federated/,$'
     say 'migration: ok'
 }
 

@@ -21,14 +21,19 @@ finish() {
     # shellcheck disable=SC2046 # Each job is an argument.
     { kill -9 "${pids[@]}" $(jobs -p); wait; } 2>/dev/null || true
     for name in "${!pids[@]}"; do
-        until grep -qx 'populated 0' "$cgroups/registry-test-$name/cgroup.events"; do sleep 0.05; done
-        find "$cgroups/registry-test-$name" -depth -type d -exec rmdir {} + || true
+        remove_cgroup "$name" || true
     done
     if ((code)); then
         printf 'packages-test: FAILED\n' >&2
     fi
 }
 trap finish EXIT
+
+# Waits until all processes of the host $1 have exited, and removes its control group.
+remove_cgroup() {
+    until grep -qx 'populated 0' "$cgroups/registry-test-$1/cgroup.events"; do sleep 0.05; done
+    find "$cgroups/registry-test-$1" -depth -type d -exec rmdir {} +
+}
 
 # Mounts a new root file system for the host $1.
 root_of() {
@@ -70,7 +75,7 @@ exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$root" /li
 # Starts the host $1 with the address $2.
 boot() {
     local name=$1 address=$2 cgroup=$cgroups/registry-test-$1 parent
-    root_of "$name"
+    [[ -d $work/$name/root ]] || root_of "$name"
     mkdir -p "$cgroup"
     (
         echo "$BASHPID" >"$cgroup/cgroup.procs"
@@ -82,6 +87,13 @@ boot() {
     ip link add "to-$name" type veth peer name eth0 netns "${pids[$name]}"
     ip link set "to-$name" master switch up
     within 60 "$name" 'systemctl is-system-running | grep -qE "running|degraded"'
+}
+
+# Kills the host $1. It keeps its files for the next boot.
+power_off() {
+    ip link delete "to-$1"
+    { kill -9 "${pids[$1]}"; remove_cgroup "$1"; } 2>/dev/null
+    unset "pids[$1]"
 }
 
 # Runs the script $2 on the host $1, as root in /root, with the variables that documented commands have exported.
