@@ -2475,7 +2475,7 @@ paths:
       operationId: aclBootstrap
       tags: [acl]
       summary: Bootstrap the ACL system
-      description: Creates the first management token. Further requests to this endpoint are denied until you reset the ACL bootstrap.
+      description: Creates the first management token. The request's token is ignored. Further requests to this endpoint are denied until you reset the ACL bootstrap.
       requestBody:
         content:
           application/json:

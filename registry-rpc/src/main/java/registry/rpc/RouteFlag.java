@@ -31,6 +31,8 @@ public enum RouteFlag {
     OF_NODE,
     /** The handler sees all rows, not only those that the caller's token may read. */
     UNFILTERED,
+    /** The write ignores the request's token, even an unknown one. Its caller is anonymous. */
+    ANONYMOUS,
     /** The body is a KV value, limited by {@code kv_max_value_size}. */
     VALUE_BODY,
     /** The body is a transaction, limited by {@code txn_max_req_len}. */

@@ -23,6 +23,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Credential;
 import registry.rpc.Freshness;
 import registry.rpc.RequestLimits;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
@@ -299,7 +300,11 @@ public final class Server implements ServerClient, AutoCloseable {
         boolean mayUseLog = false;
         ApiResponse response;
         try {
-            Authorizer caller = access.resolve(state, request.credential());
+            Credential credential =
+                    request.route().has(RouteFlag.ANONYMOUS)
+                            ? new Credential.Token("")
+                            : request.credential();
+            Authorizer caller = access.resolve(state, credential);
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
             response = TokenContext.as(request.token(), () -> handleWrite(state, caller, request));
         } catch (ApiException e) {

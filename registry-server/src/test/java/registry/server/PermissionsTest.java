@@ -27,6 +27,7 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Rule;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.server.acl.AclEndpoint;
@@ -539,6 +540,16 @@ class PermissionsTest {
         }
         assertThat(failures).isEmpty();
         assertThat(covered).isEqualTo(offered);
+    }
+
+    @Test
+    void onlyBootstrapIgnoresToken() {
+        try (var test = filledServer()) {
+            assertThat(test.server.handlers().routes())
+                    .filteredOn(route -> route.has(RouteFlag.ANONYMOUS))
+                    .extracting(route -> route.name())
+                    .containsExactly("PUT /v1/acl/bootstrap");
+        }
     }
 
     private TestServer filledServer() {

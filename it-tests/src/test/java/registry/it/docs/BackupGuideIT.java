@@ -96,6 +96,7 @@ final class BackupGuideIT {
             operator.fillIn("/var/lib/registry-snapshots", directory);
             schedule(operator, bucket, lost, rebuilt);
             site.start(lost, client);
+            rebuilt.agent().reconfigure("acl", GuideSite.aclWithDefaultToken(lost));
             String oldId = raftStat(lost, "cluster_id");
             write(lost, "saved");
             GuideSite.put(client, "/v1/agent/service/register", "{\"Name\": \"web\"}");

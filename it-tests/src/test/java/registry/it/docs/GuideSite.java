@@ -70,6 +70,18 @@ final class GuideSite implements AutoCloseable {
         join(newHost, join);
     }
 
+    /** Creates a token without permissions, and returns ACL settings with it as the only token. */
+    static Map<String, Object> aclWithDefaultToken(Node server) {
+        var created =
+                eventually()
+                        .until(
+                                () -> server.send("PUT", "/v1/acl/token", "{}"),
+                                RegistryClient.Response::isOk);
+        Map<String, String> tokens =
+                Map.of("default", Json.tree(created.body()).path("SecretID").asText());
+        return Map.of("enabled", true, "default_policy", "deny", "tokens", tokens);
+    }
+
     static void join(Node node, Node... servers) {
         node.agent().reconfigure("retry_join", Stream.of(servers).map(Node::address).toList());
     }

@@ -72,6 +72,31 @@ final class MigrationGuideIT {
         migrateTwice(3);
     }
 
+    /** Two servers import nothing, so they know neither the operator's nor the default token. */
+    @Test
+    void serversWithoutInitialManagementTokenRestoreWithTemporaryToken() throws Exception {
+        prepareConsul(Cluster.of(2));
+        startConsul(cluster.nodes());
+        changeData();
+        Map<String, Object> acl = GuideSite.aclWithDefaultToken(server);
+        try (var servers = operator.follow(GUIDE, SERVERS)) {
+            servers.run(server, "snapshot save");
+            for (Node node : cluster.nodes()) {
+                node.agent().reconfigure("acl", acl);
+                servers.run(node, "systemctl");
+            }
+            GuideSite.awaitLeader(server);
+            servers.run(server, "acl bootstrap");
+            servers.run(server, "snapshot restore");
+        }
+
+        assertCurrentData();
+        assertThat(operator.trySh(server, "registry acl token read -self").out())
+                .contains("ACL not found");
+        assertThat(operator.trySh(server, "registry acl bootstrap").out())
+                .contains("no longer allowed");
+    }
+
     /** The secondary has two servers, so it imports nothing before the restore. */
     @Tag("soak")
     @Test
@@ -319,6 +344,8 @@ final class MigrationGuideIT {
                 servers.run(node, "systemctl");
             }
             nodes.forEach(node -> node.agent().awaitReady());
+            // These servers already accept the operator's token.
+            servers.block("acl bootstrap");
             if (nodes.size() == 1) {
                 // The guide makes the restore optional for a single server.
                 servers.block("snapshot restore");

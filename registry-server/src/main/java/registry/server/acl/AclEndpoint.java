@@ -142,7 +142,8 @@ public record AclEndpoint(
                             "/v1/acl/role/",
                             AclTables.ROLES,
                             AclRequestParser::deleteRole),
-                    write("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap),
+                    write("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap)
+                            .with(RouteFlag.ANONYMOUS),
                     leaderQuery("GET", "/v1/acl/replication", AclEndpoint::replication),
                     write("PUT", "/v1/acl/replication", AclEndpoint::acceptPrimary),
                     leaderQuery("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),

@@ -130,17 +130,21 @@ final class AclEndpointTest {
         assertThatThrownBy(call).isInstanceOf(ApiException.class).hasMessageStartingWith(text);
     }
 
-    @Test
-    void rejectedBootstrapDoesNotAppendToLog() {
+    @ParameterizedTest
+    @ValueSource(strings = {"", ROOT, "unknown"})
+    void rejectedBootstrapDoesNotAppendToLog(String token) {
         await().until(() ->
                 test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
         long before = test.consensus.index();
-        assertRejected("Permission denied: ACL bootstrap no longer allowed", () -> bootstrap(""));
+        assertRejected(
+                "Permission denied: ACL bootstrap no longer allowed",
+                () -> TokenContext.as(token, () -> bootstrap("")));
         assertThat(test.consensus.index()).isEqualTo(before);
     }
 
-    @Test
-    void resetFileAllowsOneMoreBootstrap() throws IOException {
+    @ParameterizedTest
+    @ValueSource(strings = {"", "unknown"})
+    void resetFileAllowsOneMoreBootstrap(String caller) throws IOException {
         Path file = dataDir.resolve("acl-bootstrap-reset");
         Files.writeString(file, "4711\n");
         String error = "";
@@ -154,7 +158,7 @@ final class AclEndpointTest {
         Files.writeString(file, error.replaceAll(".*: |\\)", ""));
         String chosen = UUID.randomUUID().toString();
 
-        JsonNode token = bootstrap(chosen);
+        JsonNode token = TokenContext.as(caller, () -> bootstrap(chosen));
 
         assertThat(secret(token)).isEqualTo(chosen);
         assertThat(rules(token)).isEqualTo(CompiledPolicy.ALL);

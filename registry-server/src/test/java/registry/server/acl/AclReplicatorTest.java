@@ -182,8 +182,13 @@ final class AclReplicatorTest {
         assertThat(mayRead(created.path("SecretID").asText())).isTrue();
         deleteToken(primary, created);
         await().until(() -> !mayRead(created.path("SecretID").asText()));
-        assertThatThrownBy(() -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of()))
-                .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
+        for (String token : List.of("", ROOT, "unknown")) {
+            assertThatThrownBy(() ->
+                            TokenContext.as(
+                                    token,
+                                    () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of())))
+                    .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
+        }
     }
 
     /**
