@@ -51,6 +51,8 @@ public final class PolicyParser {
                     "partition_prefix",
                     "identity",
                     "identity_prefix",
+                    "check",
+                    "check_prefix",
                     "sentinel");
 
     /** Whether to report mistakes in the parts of a policy that have no effect. */

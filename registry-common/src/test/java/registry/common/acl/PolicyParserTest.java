@@ -47,6 +47,7 @@ final class PolicyParserTest {
                 "operator = \"write\" Operator = \"\" mesh = \"\"",
                 "{\"operator\": null, \"node\": [], \"key\": {}}",
                 "partition_prefix \"\" { acl = \"write\" kv = 1 } identity \"a\" { policy = 1 }",
+                "check_prefix \"\" { policy = \"write\" } check a { policy = \"deny\" }",
             })
     void acceptsRulesThatHaveNoEffect(String text) {
         assertThat(Rule.parse(text)).isEmpty();
@@ -63,6 +64,7 @@ final class PolicyParserTest {
             strings = {
                 "key a { policy = \"read\" } kv_prefix \"\" { policy = \"deny\" }",
                 "key a { policy = \"read\" } mesh { }",
+                "key a { policy = \"read\" } checks a { policy = \"deny\" }",
                 "key a { policy = \"read\" intention = \"read\" }",
                 "key a { policy = \"read\" intentions = \"all\" }",
             })
