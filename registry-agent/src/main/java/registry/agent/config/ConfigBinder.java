@@ -31,13 +31,16 @@ import registry.server.config.ServerConfig;
 /**
  * Converts the merged settings to an {@link AgentConfig}. Rejects invalid values and conflicting
  * combinations of keys.
+ *
+ * @param joinProblems receives the problems that let the agent start, but may keep it from reaching
+ *     its cluster or its primary datacenter
  */
 record ConfigBinder(
         Settings settings,
         boolean devMode,
         HostDefaults hostDefaults,
         Consumer<String> warnings,
-        Consumer<String> skippedJoinEntries) {
+        Consumer<String> joinProblems) {
     private static final Pattern DATACENTER = Pattern.compile("[a-z0-9_-]+");
     private static final Pattern UUID =
             Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
@@ -136,7 +139,7 @@ record ConfigBinder(
         return new AgentConfig.Gossip(
                 addresses.join("start_join"),
                 addresses.join("retry_join"),
-                addresses.autoJoin(skippedJoinEntries, "start_join", "retry_join"),
+                addresses.autoJoin(joinProblems, "start_join", "retry_join"),
                 settings.getDuration("retry_interval"),
                 settings.getInt("retry_max"),
                 settings.getBoolean("rejoin_after_leave"),
@@ -178,7 +181,7 @@ record ConfigBinder(
         var autoJoin =
                 new ArrayList<>(
                         addresses.autoJoin(
-                                server ? skippedJoinEntries : warnings,
+                                server ? joinProblems : warnings,
                                 "start_join_wan",
                                 "retry_join_wan"));
         boolean hasEntries = !servers.isEmpty() || !autoJoin.isEmpty();
@@ -197,7 +200,7 @@ record ConfigBinder(
                         settings.getBoolean("translate_wan_addrs"),
                         server && acl.server().enabled() ? primary(datacenter) : "");
         wan.replicationProblem()
-                .ifPresent(problem -> warnings.accept("retry_join_wan: " + problem));
+                .ifPresent(problem -> joinProblems.accept("retry_join_wan: " + problem));
         return wan;
     }
 

@@ -150,12 +150,5 @@ public final class MigrationCheck {
         } else {
             unchecked.add("Whether there are other datacenters: a " + oneWayRule);
         }
-        config.wan()
-                .replicationProblem()
-                .ifPresent(problem -> {
-                    // The loader only warns about this, because the server does start.
-                    warnings.removeIf(warning -> warning.endsWith(problem));
-                    rejected.add("retry_join_wan: " + problem);
-                });
     }
 }
