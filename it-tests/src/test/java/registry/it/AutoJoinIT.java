@@ -17,6 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.testsupport.CloudStub;
 import registry.testsupport.CloudStub.Instance;
@@ -208,6 +209,23 @@ final class AutoJoinIT {
                 "invalid XML",
                 "not valid JSON");
         assertThat(created).doesNotExist();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"retry_join, 1", "retry_join_wan, 0"})
+    void migrationCheckToleratesOnlyEmptyWanLookup(String key, int exitIfEmpty) throws IOException {
+        Files.writeString(
+                directory.resolve("consul.hcl"),
+                """
+                server = true bind_addr = "127.0.0.1" data_dir = "%s/data" %s = ["%s"]
+                """
+                        .formatted(directory, key, entry("aws")));
+
+        Launcher.Result empty = validate("-from-consul");
+        assertThat(empty.out()).containsIgnoringWhitespaces("found no addresses");
+        assertThat(empty.exit()).as(empty.all()).isEqualTo(exitIfEmpty);
+
+        assertRejected(new Response(403, "Denied"), "status 403");
     }
 
     private void assertRejected(Response response, String... reasons) {

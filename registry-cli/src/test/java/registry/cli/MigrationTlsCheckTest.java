@@ -45,7 +45,8 @@ class MigrationTlsCheckTest {
                     client | netscape | verify_outgoing=false ca_file="" | 0 | PASSED:
                     client | web      | ''                          | 0 | servers with verify_incoming reject
                     client | web      | verify_incoming=true        | 1 | TLS client authentication
-                    client | foreign  | ''                          | 1 | does not lead to a CA in
+                    client | foreign  | ''                          | 0 | does not lead to a CA in
+                    client | foreign  | verify_incoming=true        | 1 | does not lead to a CA in
                     client | expired  | ''                          | 1 | has expired
                     client | absent   | ports{https=8501}           | 1 | absent.pem
                     server | wildcard | verify_server_hostname=true | 0 | PASSED:

@@ -74,7 +74,8 @@ public final class AutoJoinEntry {
      * Returns at least one IP address, each with an optional port. Blocks for up to 20 seconds.
      *
      * @param environment the variables that give the providers their credentials and endpoints
-     * @throws IOException if the lookup fails or finds nothing. The message contains no secret.
+     * @throws NoAddressesException if the lookup finds nothing
+     * @throws IOException if the lookup fails. The message contains no secret.
      */
     public List<String> lookUp(Map<String, String> environment)
             throws IOException, InterruptedException {
@@ -99,7 +100,7 @@ public final class AutoJoinEntry {
 
     private static List<String> validate(List<String> found) throws IOException {
         if (found.isEmpty()) {
-            throw new IOException("found no addresses");
+            throw new NoAddressesException();
         }
         for (int i = 0; i < found.size(); i++) {
             if (!IpAddresses.isIp(found.get(i)) && !IpAddresses.isIpWithPort(found.get(i))) {

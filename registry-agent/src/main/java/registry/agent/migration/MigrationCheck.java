@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import registry.agent.autojoin.AutoJoinEntry;
+import registry.agent.autojoin.NoAddressesException;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
@@ -55,8 +56,9 @@ public final class MigrationCheck {
         }
         new TlsCheck(config, warnings, rejected).run();
         checkClusterFormation(config);
-        config.gossip().autoJoin().forEach(entry -> checkAutoJoin("retry_join", entry));
-        config.wan().autoJoin().forEach(entry -> checkAutoJoin("retry_join_wan", entry));
+        config.gossip().autoJoin().forEach(entry -> checkAutoJoin("retry_join", entry, rejected));
+        // A site may list a datacenter that has no servers yet.
+        config.wan().autoJoin().forEach(entry -> checkAutoJoin("retry_join_wan", entry, warnings));
         if (config.node().server()) {
             checkFederation(config);
         }
@@ -120,7 +122,7 @@ public final class MigrationCheck {
         }
     }
 
-    private void checkAutoJoin(String key, AutoJoinEntry entry) {
+    private void checkAutoJoin(String key, AutoJoinEntry entry, List<String> sectionIfEmpty) {
         if (entry.runsCommand()) {
             unchecked.add(
                     "Whether \"%s\" in %s prints addresses: run the command as the agent's user"
@@ -130,7 +132,8 @@ public final class MigrationCheck {
         try {
             entry.lookUp(System.getenv());
         } catch (IOException e) {
-            rejected.add(
+            List<String> section = e instanceof NoAddressesException ? sectionIfEmpty : rejected;
+            section.add(
                     "%s: failed to look up \"%s\": %s. Check the entry and its permissions, and run this check with the agent's environment"
                             .formatted(key, entry, e.getMessage()));
         } catch (InterruptedException e) {

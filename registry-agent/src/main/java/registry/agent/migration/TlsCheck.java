@@ -94,9 +94,11 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
             try {
                 TlsSelfTest.asClient(rpc);
             } catch (IOException e) {
-                // Consul also requires clientAuth. If it works without, then its servers do not
-                // verify clients, and the certificate serves only HTTPS.
-                boolean isForHttpsOnly = !rpc.verifyIncoming() && excludesClientAuth(certificate);
+                // Consul also requires clientAuth and a trusted CA. If it works without them, then
+                // its servers do not verify clients, and the certificate serves only HTTPS.
+                boolean isForHttpsOnly =
+                        !rpc.verifyIncoming()
+                                && (excludesClientAuth(certificate) || loaded.authority() == null);
                 (isForHttpsOnly ? warnings : rejected)
                         .add(describeRejection(loaded, "servers with verify_incoming", e));
             }
