@@ -41,7 +41,10 @@ public record TlsCommands(Path directory) {
 
     public void createCa(Flags flags, Terminal terminal, AgentConnection agent)
             throws GeneralSecurityException, IOException, InterruptedException {
-        requireNoArguments(flags);
+        // Scripts end with "-name-constraint true", which works because Consul ignores arguments.
+        if (!flags.isOn("name-constraint") || !flags.arguments().equals(List.of("true"))) {
+            requireNoArguments(flags);
+        }
         String domain = flags.get("domain", "consul");
         var permitted = new ArrayList<String>();
         if (flags.isOn("name-constraint")) {

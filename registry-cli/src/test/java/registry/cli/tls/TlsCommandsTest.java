@@ -99,6 +99,20 @@ class TlsCommandsTest {
                 .containsSubsequence("Permitted", "DNSName: e", "DNSName: d", "DNSName: localhost");
     }
 
+    @Test
+    void acceptsOnlyFinalTrueAfterNameConstraint() throws Exception {
+        for (String words :
+                List.of("true", "-name-constraint false", "-name-constraint true -days=1")) {
+            assertThatThrownBy(() -> ca(words.split(" ", -1)))
+                    .hasMessageContaining("Unexpected argument");
+        }
+
+        ca("-domain=t", "-name-constraint", "true");
+
+        assertThat(read("t-agent-ca.pem").toString())
+                .containsSubsequence("Permitted", "DNSName: t");
+    }
+
     private X509Certificate read(String file) throws Exception {
         return (X509Certificate)
                 CertificateFactory.getInstance("X.509")
