@@ -131,7 +131,7 @@ final class AutoJoinIT {
     }
 
     @Test
-    void hangingLookupDelaysNeitherRestartNorShutdown() throws Exception {
+    void joinRequestNeitherRunsNorLogsCommand() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().with("log_level", "debug").start()) {
             Path created = directory.resolve(SECRET);
             assertThat(agent.send("PUT", "/v1/agent/join/exec=touch%20" + created, "").text())
@@ -139,18 +139,55 @@ final class AutoJoinIT {
             await().until(() -> agent.log().contains("url=/v1/agent/join/"));
             assertThat(created).doesNotExist();
             assertThat(agent.log()).doesNotContain(SECRET);
+        }
+    }
 
-            agent.kill();
-            agent.reconfigure("retry_join", List.of("exec=sleep 600"));
-            agent.restart();
+    @Test
+    void newServersThatMeetDuringLookupJoinClusterThatItFinds() throws Exception {
+        try (Cluster cluster = Cluster.of(3).clients(1).with("retry_join", List.of()).prepare()) {
+            Node old = cluster.node("s1");
+            Node client = cluster.node("c1");
+            old.agent().reconfigure("bootstrap_expect", 1);
+            client.spawn();
+            old.restart();
+            old.put("/v1/kv/key", "value");
+
+            List<Node> added = List.of(cluster.node("s2"), cluster.node("s3"));
+            String entry = command("sleep 15; echo " + old.address());
+            for (Node server : added) {
+                server.agent().reconfigure("bootstrap_expect", 2);
+                server.agent().reconfigure("retry_join", List.of(client.address(), entry));
+            }
+            cluster.restart(added);
+            for (Node server : added) {
+                assertThat(server.get("/v1/kv/key?raw").text()).isEqualTo("value");
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"s1", "c1"})
+    void signalStopsAgentThatWaitsForLookup(String name) throws Exception {
+        try (Cluster cluster =
+                Cluster.of(1)
+                        .clients(1)
+                        .onLoopback()
+                        .with("retry_join", List.of("exec=sleep 600"))
+                        .prepare()) {
+            AgentProcess agent = cluster.node(name).agent();
+            agent.spawn();
             ProcessHandle lookup =
                     await().until(
-                                    () -> agent.process().descendants().findAny(),
+                                    () ->
+                                            agent.process()
+                                                    .descendants()
+                                                    .filter(AutoJoinIT::isSleep)
+                                                    .findAny(),
                                     Optional::isPresent)
                             .orElseThrow();
             agent.signal("TERM");
             assertThat(agent.awaitExit(Waits.WAIT_TIMEOUT)).isZero();
-            assertThat(agent.log()).doesNotContain("failed to look up");
+            assertThat(agent.log()).doesNotContain("failed to look up", "agent started");
             await().until(() -> lookup.info().command().isEmpty());
         }
     }
@@ -174,6 +211,10 @@ final class AutoJoinIT {
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(data)))
                     .isEqualTo("rwx------");
         }
+    }
+
+    private static boolean isSleep(ProcessHandle process) {
+        return process.info().commandLine().orElse("").endsWith("sleep 600");
     }
 
     private Launcher.Result validate(String flag) {

@@ -114,8 +114,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         SystemdNotifier systemd = SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
         var shutdown = new Shutdown();
         try (var status = new SystemdStatus(systemd);
-                var agent = new Agent(sources, loaded, status, shutdown)) {
-            signals.installShutdownHandlers(shutdown, config.process());
+                var agent = new Agent(sources, loaded, status, signals, shutdown)) {
             agent.start();
             signals.started(
                     () -> agent.reloadAndLog("caught signal: signal=hangup"), agent.metrics::log);
@@ -136,6 +135,10 @@ public final class Agent implements AgentControl, AutoCloseable {
             log.info("stopping agent: graceful={}", gracefully);
             return gracefully || shutdown.isBySignal() ? 0 : 1;
         } catch (IOException | UncheckedIOException e) {
+            if (shutdown.isBySignal()) {
+                log.info("stopping agent during startup: reason=\"{}\"", DurableFiles.explain(e));
+                return 0;
+            }
             throw new ConfigException("Error starting agent: " + DurableFiles.explain(e));
         } catch (ApiException e) {
             throw new ConfigException("Error starting agent: " + e.text());
@@ -143,7 +146,11 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     private Agent(
-            ConfigSources sources, LoadedConfig loaded, SystemdStatus status, Shutdown shutdown)
+            ConfigSources sources,
+            LoadedConfig loaded,
+            SystemdStatus status,
+            Signals signals,
+            Shutdown shutdown)
             throws IOException {
         this.config = loaded.config();
         this.status = status;
@@ -162,8 +169,10 @@ public final class Agent implements AgentControl, AutoCloseable {
             writePidFile();
             TransportTls tls = config.rpcTls().isUsed() ? new TransportTls(config.rpcTls()) : null;
             storage = new NodeStorage(config, tls, status, closer);
+            // Until now a signal kills the process, because a database recovery may never finish.
+            signals.installShutdownHandlers(shutdown, config.process());
             startLogging(loaded, storage);
-            cluster = new ClusterComponents(config, storage, tls, metrics, closer);
+            cluster = new ClusterComponents(config, storage, tls, metrics, shutdown, closer);
             ServerClient servers = cluster.servers(metrics);
             snapshots = createSnapshotScheduler();
             local =

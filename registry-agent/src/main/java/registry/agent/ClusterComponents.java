@@ -17,6 +17,7 @@ import registry.agent.gossip.GossipMembership;
 import registry.agent.metrics.MeteredServerClient;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.RaftMetrics;
+import registry.agent.process.Shutdown;
 import registry.agent.rpc.ClusterBinding;
 import registry.agent.rpc.DatacenterFailoverClient;
 import registry.agent.rpc.RpcClient;
@@ -85,10 +86,11 @@ final class ClusterComponents {
             NodeStorage storage,
             @Nullable TransportTls tls,
             Metrics metrics,
+            Shutdown shutdown,
             Closer closer)
             throws IOException {
         this.config = config;
-        membership = closer.register(storage.join());
+        membership = closer.register(storage.join(shutdown));
         members = new MemberMetadataPublisher(membership, storage.tokens.nodeSecret());
         members.publish(new TreeMap<>());
         RaftStorage raftStorage = storage.raftStorage;

@@ -10,6 +10,7 @@ import registry.agent.datadir.DatabaseRecovery;
 import registry.agent.gossip.GossipMembership;
 import registry.agent.gossip.transport.GossipConfig;
 import registry.agent.local.LocalStore;
+import registry.agent.process.Shutdown;
 import registry.agent.process.SystemdStatus;
 import registry.agent.token.AgentTokens;
 import registry.api.Node;
@@ -110,11 +111,12 @@ final class NodeStorage {
      * addresses but no stored Raft peers, this method blocks instead, because the server must
      * discover the existing members before it decides whether to bootstrap a cluster.
      */
-    GossipMembership join() throws IOException {
+    GossipMembership join(Shutdown shutdown) throws IOException {
         if (recovered != null) {
             return recovered;
         }
         GossipMembership gossip = gossip(node.id());
+        shutdown.onSignal(gossip::cancelWaitForLookup);
         if (raftStorage != null && !raftStorage.hasPeers() && gossip.hasSeeds()) {
             gossip.open();
         } else {

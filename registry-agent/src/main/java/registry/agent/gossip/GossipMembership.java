@@ -100,6 +100,10 @@ public final class GossipMembership implements Membership {
     private final KeyringManager keyrings;
     private final MembershipProtocol membership;
     private final GossipEventLoop protocol;
+
+    /** Completes when the first lookups have ended, or when a member is remembered or met. */
+    private final CompletableFuture<Void> canCheckName = new CompletableFuture<>();
+
     private final CompletableFuture<Void> nameChecked = new CompletableFuture<>();
     private final CompletableFuture<Void> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> hasLeft = new CompletableFuture<>();
@@ -142,6 +146,9 @@ public final class GossipMembership implements Membership {
                         config.endpoint().port(),
                         config.memberFile(),
                         config::isSelf);
+        if (autoJoin.isEmpty() || seeds.hasRememberedMembers()) {
+            canCheckName.complete(null);
+        }
         initialRecord =
                 new MemberRecord(
                         config.nodeId(),
@@ -182,6 +189,7 @@ public final class GossipMembership implements Membership {
         }
         resources.push(memberFileWriter);
         resources.push(keyrings);
+        resources.push(() -> canCheckName.cancel(false));
         resources.push(() -> nameChecked.cancel(false));
     }
 
@@ -203,6 +211,7 @@ public final class GossipMembership implements Membership {
     /**
      * Binds the gossip port, learns the members of the cluster, and blocks until this node's name
      * has been checked for conflicts. Other members do not see this node before {@link #announce}.
+     * A node that knows no member first waits for its cloud auto-join lookups.
      *
      * @throws IOException if the port cannot be bound, if no {@code start_join} address can be
      *     joined, or if a live member has this node's name or ID. The message is suitable for the
@@ -263,6 +272,15 @@ public final class GossipMembership implements Membership {
         }
     }
 
+    /** Makes {@link #open} fail if it still has to wait for a lookup. Does nothing otherwise. */
+    public void cancelWaitForLookup() {
+        if (!canCheckName.isDone()) {
+            // Kill the commands first, because the process exits soon after open has failed.
+            autoJoin.forEach(AutoJoinPoller::close);
+            canCheckName.cancel(false);
+        }
+    }
+
     /**
      * Makes this node visible to other members, and waits up to one second for a server to
      * acknowledge the announcement. The agent calls this method after it has started its checks and
@@ -314,11 +332,13 @@ public final class GossipMembership implements Membership {
     }
 
     private Duration findSeeds() {
-        boolean isIncomplete = autoJoin.stream().anyMatch(AutoJoinPoller::isFirstLookupPending);
         ProtocolEvent.Seeds found = seeds.find();
         joinTargets.setSeeds(found.seeds());
         protocol.accept(found);
-        isFirstLookupPending = isIncomplete;
+        isFirstLookupPending = found.isFirstLookupPending();
+        if (!isFirstLookupPending) {
+            canCheckName.complete(null);
+        }
         return Loop.UNTIL_WOKEN;
     }
 
@@ -346,9 +366,17 @@ public final class GossipMembership implements Membership {
     }
 
     private void awaitNameCheck() throws IOException {
+        if (!canCheckName.isDone()) {
+            log.info("waiting for the first lookup of join addresses");
+        }
+        awaitStartupStep(canCheckName);
         protocol.accept(new ProtocolEvent.CheckName(hasSeeds()));
+        awaitStartupStep(nameChecked);
+    }
+
+    private void awaitStartupStep(CompletableFuture<Void> step) throws IOException {
         try {
-            CompletableFuture.anyOf(nameChecked, fatal).get();
+            CompletableFuture.anyOf(step, fatal).get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
@@ -365,6 +393,9 @@ public final class GossipMembership implements Membership {
     private void handleAction(ProtocolAction.ForAgent action) {
         switch (action) {
             case ProtocolAction.Changed _ -> {
+                if (!canCheckName.isDone() && !table.liveExcept(id).isEmpty()) {
+                    canCheckName.complete(null);
+                }
                 memberFileWriter.onChange();
                 notifier.wake();
             }
@@ -426,6 +457,11 @@ public final class GossipMembership implements Membership {
     @Override
     public boolean isJoining() {
         return !opened.isDone();
+    }
+
+    @Override
+    public boolean hasAutoJoin() {
+        return !autoJoin.isEmpty();
     }
 
     @Override

@@ -64,6 +64,16 @@ public final class Shutdown {
         return requested.join();
     }
 
+    /** Runs an action when a signal requests the shutdown, or now if one has done so. */
+    public void onSignal(Runnable action) {
+        var _ =
+                requested.thenRun(() -> {
+                    if (isBySignal()) {
+                        action.run();
+                    }
+                });
+    }
+
     public boolean isBySignal() {
         return bySignal.get();
     }

@@ -53,6 +53,11 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     @Override
+    public boolean hasAutoJoin() {
+        return members.hasAutoJoin();
+    }
+
+    @Override
     public boolean isFirstLookupPending() {
         return members.isFirstLookupPending();
     }

@@ -79,6 +79,9 @@ public final class ClusterSelector {
     /** Whether the agent started with changed join addresses and is still applying rule 2. */
     private boolean isUndecided;
 
+    /** Whether {@link #postponeDiscovery} was called within the {@link #DISCOVERY_TIMEOUT}. */
+    private boolean isPostponed;
+
     public ClusterSelector(Selection stored, List<String> joinAddresses, long now) {
         this.selection = stored;
         this.joinAddresses = joinAddresses;
@@ -101,8 +104,13 @@ public final class ClusterSelector {
         lastResponseNanos = now;
     }
 
-    /** Restarts the {@link #DISCOVERY_TIMEOUT}, because some join addresses are not known yet. */
+    /**
+     * Restarts the {@link #DISCOVERY_TIMEOUT}, because some join addresses are not known yet. Until
+     * it has passed, the agent concludes neither that a cluster is the only one nor that its
+     * servers are silent.
+     */
     public void postponeDiscovery(long now) {
+        isPostponed = true;
         joinAddressesSinceNanos = now;
     }
 
@@ -127,12 +135,14 @@ public final class ClusterSelector {
             joinAddresses = view.joinAddresses();
             joinAddressesSinceNanos = now;
         }
+        boolean isDiscoveryOver = now - joinAddressesSinceNanos >= DISCOVERY_TIMEOUT.toNanos();
+        isPostponed &= !isDiscoveryOver;
         String current = selection.clusterId();
         List<ServerStatus> serving =
                 view.responses().stream().filter(ServerStatus::isServing).toList();
         if (current.isEmpty()) {
             atJoinAddresses(view, serving)
-                    .or(() -> onlyVisible(view, serving))
+                    .or(() -> isPostponed ? Optional.empty() : onlyVisible(view, serving))
                     .ifPresent(server -> select(server, "", now));
             return;
         }
@@ -142,7 +152,6 @@ public final class ClusterSelector {
         if (own.stream().anyMatch(ServerStatus::isServing)) {
             lastResponseNanos = now;
         }
-        boolean isDiscoveryOver = now - joinAddressesSinceNanos >= DISCOVERY_TIMEOUT.toNanos();
         if (hasNewJoinAddresses() && clustersOfJoinTargets(view).contains(current)) {
             selection =
                     new Selection(
@@ -155,8 +164,8 @@ public final class ClusterSelector {
 
         boolean isSuspended =
                 !own.isEmpty() && own.stream().allMatch(each -> each.phase() == Phase.SUSPENDED);
-        if (selection.clusterId().equals(current)
-                && (isSuspended || now - lastResponseNanos >= SILENCE_TIMEOUT.toNanos())) {
+        boolean isSilent = !isPostponed && now - lastResponseNanos >= SILENCE_TIMEOUT.toNanos();
+        if (selection.clusterId().equals(current) && (isSuspended || isSilent)) {
             moveOn(view, serving.stream().filter(server -> !isReplaced(server)).toList(), now);
         }
     }

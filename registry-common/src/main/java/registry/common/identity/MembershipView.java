@@ -146,6 +146,11 @@ public interface MembershipView {
         return false;
     }
 
+    /** Returns whether the join addresses include a cloud auto-join entry. */
+    default boolean hasAutoJoin() {
+        return false;
+    }
+
     /** Returns whether a cloud auto-join entry is still being looked up for the first time. */
     default boolean isFirstLookupPending() {
         return false;

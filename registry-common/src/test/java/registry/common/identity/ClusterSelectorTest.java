@@ -178,4 +178,29 @@ class ClusterSelectorTest {
         assertThat(run(4, own, other)).isEmpty();
         assertThat(run(1, own, other)).isEqualTo("other");
     }
+
+    @Test
+    void newAgentSelectsOnlyVisibleClusterFiveSecondsAfterItsFirstLookup() {
+        selector = new ClusterSelector(Selection.NONE, joinAddresses, 0);
+        selector.postponeDiscovery(0);
+        assertThat(run(4, other)).isEmpty();
+        assertThat(run(1, other)).isEqualTo("other");
+    }
+
+    @Test
+    void newAgentSelectsClusterAtJoinAddressDuringItsFirstLookup() {
+        selector = new ClusterSelector(Selection.NONE, joinAddresses, 0);
+        selector.postponeDiscovery(0);
+        joinTargets = Set.of("x1");
+        assertThat(run(1, other)).isEqualTo("other");
+    }
+
+    @Test
+    void leavesSilentServersOnlyFiveSecondsAfterItsFirstLookup() {
+        joinTargets = Set.of("x1");
+        run(14, other);
+        selector.postponeDiscovery(TimeUnit.SECONDS.toNanos(seconds));
+        assertThat(run(4, other)).isEqualTo("old");
+        assertThat(run(1, other)).isEqualTo("other");
+    }
 }

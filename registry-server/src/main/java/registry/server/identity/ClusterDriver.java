@@ -306,6 +306,7 @@ final class ClusterDriver implements AutoCloseable {
                 notes.notes(),
                 new ClusterView.Discovery(
                         hasSeeds,
+                        members.hasAutoJoin(),
                         members.joinTargets(),
                         Duration.ofNanos(now - gossipStartNanos),
                         isDiscoveryFinished),

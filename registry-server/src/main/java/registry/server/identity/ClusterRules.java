@@ -256,6 +256,12 @@ final class ClusterRules {
                 !view.discovery().hasSeeds() || (isFirst && hasDiscoveryTimedOut(view));
         var self = new Participant(view.self().raftId(), "", view.local().expect(), view.vote());
         Action action = Bootstrap.next(self, others, mayBootstrapAlone, newClusterId);
+        if (view.discovery().hasAutoJoin()
+                && !hasDiscoveryTimedOut(view)
+                && assumesNoOtherCluster(view, action)) {
+            return new Action.Wait(
+                    "looking for an existing cluster through cloud auto-join", false);
+        }
         if (!(action instanceof Action.Join(String clusterId))) {
             return action;
         }
@@ -271,6 +277,16 @@ final class ClusterRules {
                                         "waiting for a leader of cluster %s to respond on the RPC port"
                                                 .formatted(clusterId),
                                         false));
+    }
+
+    /** Returns whether a cluster at a join address would take precedence over an action. */
+    private static boolean assumesNoOtherCluster(ClusterView view, Action action) {
+        if (action instanceof Action.Join(String clusterId)) {
+            return view.members().stream()
+                    .filter(member -> view.discovery().joinTargets().contains(member.id()))
+                    .noneMatch(member -> member.clusterId().equals(clusterId));
+        }
+        return action instanceof Action.Vote;
     }
 
     /**

@@ -72,13 +72,18 @@ record ClusterView(
      * The progress of contacting the join addresses after startup.
      *
      * @param hasSeeds whether there are join addresses or remembered gossip members
+     * @param hasAutoJoin see {@link MembershipView#hasAutoJoin}
      * @param joinTargets see {@link MembershipView#joinTargets}
      * @param elapsed the time since gossip started and the first cloud auto-join lookups ended
      * @param isFinished whether the server has heard enough to vote. A server that starts without
      *     history begins with true, because no recovery can have replaced its data.
      */
     record Discovery(
-            boolean hasSeeds, Set<String> joinTargets, Duration elapsed, boolean isFinished) {}
+            boolean hasSeeds,
+            boolean hasAutoJoin,
+            Set<String> joinTargets,
+            Duration elapsed,
+            boolean isFinished) {}
 
     /**
      * The state of the local Raft node.

@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.api.AutopilotConfig;
 import registry.common.identity.ClusterNotes;
@@ -42,6 +43,8 @@ final class IdentitySimulation {
         OBEYS_CLAIM_DESPITE_LEADER,
         /** A returning server votes before it has contacted its join addresses. */
         VOTES_IMMEDIATELY,
+        /** Several empty servers bootstrap as soon as they meet, even with cloud auto-join. */
+        BOOTSTRAPS_DURING_LOOKUP,
         /** A client agent's stored cluster overrides its configuration. */
         IGNORES_CHANGED_JOIN_ADDRESSES
     }
@@ -75,6 +78,11 @@ final class IdentitySimulation {
 
     /** Whether clients write to every leader. Without writes, a cluster stays provisional. */
     boolean hasWrites = true;
+
+    /** Whether the agents obtain their join addresses through a {@link SimulatedLookup}. */
+    boolean hasAutoJoin;
+
+    boolean hasFailingLookups;
 
     private final Bug bug;
     private final long seed;
@@ -124,6 +132,17 @@ final class IdentitySimulation {
         return host.join.contains(DNS_NAME) ? dns : host.join;
     }
 
+    /** Returns the join addresses that a running agent knows. */
+    List<String> knownAddresses(SimulatedHost host) {
+        SimulatedLookup lookup = requireNonNull(host.process).lookup;
+        return lookup == null ? joinAddresses(host) : lookup.addresses();
+    }
+
+    private static boolean isFirstLookupPending(SimulatedHost host) {
+        SimulatedLookup lookup = requireNonNull(host.process).lookup;
+        return lookup != null && lookup.isFirstPending();
+    }
+
     void start(SimulatedHost host) {
         steps.add(
                 "start",
@@ -140,6 +159,10 @@ final class IdentitySimulation {
                         || host.join.stream().anyMatch(each -> !each.equals(host.address));
         var process = new Process(now, hasSeeds);
         host.process = process;
+        if (hasAutoJoin && hasSeeds) {
+            process.lookup = new SimulatedLookup(this, host);
+            process.leaders = atJoinAddresses(host, SimulatedHost::isLeader);
+        }
         if (!host.isServer) {
             Selection stored = disk.selection;
             if (bug == Bug.IGNORES_CHANGED_JOIN_ADDRESSES) {
@@ -175,6 +198,7 @@ final class IdentitySimulation {
             running.removeIf(host -> host.process == null);
             observeClaims(running);
             hasChanged = gossip.tick(running);
+            running.forEach(this::stepLookup);
             for (SimulatedHost host : running) {
                 if (host.isServer) {
                     stepServer(host);
@@ -185,6 +209,17 @@ final class IdentitySimulation {
                     raft.write(host);
                 }
             }
+        }
+    }
+
+    private void stepLookup(SimulatedHost host) {
+        Process process = requireNonNull(host.process);
+        if (process.lookup != null) {
+            if (process.selector != null && process.lookup.isFirstPending()) {
+                process.selector.postponeDiscovery(now);
+            }
+            process.lookup.tick();
+            process.leaders.retainAll(atJoinAddresses(host, SimulatedHost::isLeader));
         }
     }
 
@@ -261,8 +296,11 @@ final class IdentitySimulation {
                 disk.notes,
                 new ClusterView.Discovery(
                         process.hasSeeds,
+                        process.lookup != null && bug != Bug.BOOTSTRAPS_DURING_LOOKUP,
                         gossip.joinTargets(host),
-                        Duration.ofNanos(now - process.startNanos),
+                        process.lookup == null
+                                ? Duration.ofNanos(now - process.startNanos)
+                                : process.lookup.sinceFirstEnded(),
                         process.isDiscoveryFinished),
                 process.runsRaft ? raftState(host) : null,
                 List.copyOf(process.members.values()),
@@ -347,11 +385,15 @@ final class IdentitySimulation {
                 disk.notes = notes;
             }
             case Action.Vote(var vote) -> {
+                check(
+                        process.leaders.isEmpty(),
+                        "a server bootstrapped beside a reachable cluster");
                 disk.clusterId = vote.clusterId();
                 disk.initialVoters = vote.initialVoters();
                 disk.provisional = vote.initialVoters().size() == 1;
             }
             case Action.Join(String clusterId) -> {
+                checkFirstCluster(host, clusterId);
                 disk.clusterId = clusterId;
                 disk.initialVoters = List.of();
             }
@@ -414,16 +456,35 @@ final class IdentitySimulation {
 
     /** Returns the servers at a host's join addresses that have recovered the host's cluster. */
     private Set<Process> claimants(SimulatedHost host) {
-        Set<Process> claimants = new HashSet<>();
-        for (String address : joinAddresses(host)) {
+        return atJoinAddresses(
+                host,
+                other ->
+                        other.runsRaft()
+                                && other.disk.notes.recoveryFrom(host.disk.clusterId).isPresent());
+    }
+
+    /**
+     * Returns the matching agents at a host's join addresses, unless a failed lookup hides them.
+     */
+    private Set<Process> atJoinAddresses(SimulatedHost host, Predicate<SimulatedHost> filter) {
+        Set<Process> found = new HashSet<>();
+        for (String address :
+                isFirstLookupPending(host) ? joinAddresses(host) : knownAddresses(host)) {
             SimulatedHost other = reach(host, address);
-            if (other != null
-                    && other.runsRaft()
-                    && other.disk.notes.recoveryFrom(host.disk.clusterId).isPresent()) {
-                claimants.add(other.process);
+            if (other != null && filter.test(other)) {
+                found.add(other.process);
             }
         }
-        return claimants;
+        return found;
+    }
+
+    private void checkFirstCluster(SimulatedHost host, String clusterId) {
+        check(
+                !isFirstLookupPending(host)
+                        || requireNonNull(host.process).leaders.isEmpty()
+                        || !atJoinAddresses(host, other -> other.clusterId().equals(clusterId))
+                                .isEmpty(),
+                "a server joined another cluster before it had looked up its own");
     }
 
     private void observeClaims(List<SimulatedHost> running) {

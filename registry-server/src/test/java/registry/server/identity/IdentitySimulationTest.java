@@ -51,6 +51,7 @@ class IdentitySimulationTest {
         "IGNORES_CHANGED_NODE_ID, two nodes run under one Raft ID",
         "OBEYS_CLAIM_DESPITE_LEADER, a server with a leader is suspended",
         "VOTES_IMMEDIATELY, a server voted in a cluster that was replaced",
+        "BOOTSTRAPS_DURING_LOOKUP, a server bootstrapped beside a reachable cluster",
         "IGNORES_CHANGED_JOIN_ADDRESSES, a client does not use the cluster at its join addresses"
     })
     @Tag("verify")
@@ -62,9 +63,11 @@ class IdentitySimulationTest {
         long first = Long.getLong("registry.seed", 1);
         for (long seed = first; seed < first + sequences; seed++) {
             var world = new IdentitySimulation(seed, bug);
+            world.hasAutoJoin = seed % 3 == 0;
             var operator = new SimulatedOperator(world);
             operator.runSequence();
-            world.run(60);
+            // An agent with a leader repeats its lookup only after five minutes.
+            world.run(world.hasAutoJoin ? 360 : 60);
             running(world, host -> !host.isServer).forEach(host -> checkClient(world, host));
             running(world, host -> host.isServer).forEach(host -> checkServer(world, host));
             running(world, SimulatedHost::isLeader).forEach(host -> checkStatus(world, host));
@@ -74,7 +77,7 @@ class IdentitySimulationTest {
             }
             SimulatedHost restored = operator.restoreImage();
             if (restored != null) {
-                world.run(30);
+                world.run(world.hasAutoJoin ? 50 : 30);
                 checkFork(world, restored);
             }
         }

@@ -52,7 +52,7 @@ record SimulatedGossip(IdentitySimulation world) {
     private boolean contacts(SimulatedHost from, SimulatedHost to) {
         return from.side == to.side
                 && (to.nodeId.equals(from.disk.remembered.get(to.address))
-                        || world.joinAddresses(from).contains(to.address));
+                        || world.knownAddresses(from).contains(to.address));
     }
 
     private static Peer record(SimulatedHost host) {
@@ -112,7 +112,7 @@ record SimulatedGossip(IdentitySimulation world) {
 
     Set<String> joinTargets(SimulatedHost host) {
         Set<String> nodeIds = new TreeSet<>();
-        for (String address : world.joinAddresses(host)) {
+        for (String address : world.knownAddresses(host)) {
             SimulatedHost target = world.reach(host, address);
             if (target != null && target != host) {
                 nodeIds.add(target.nodeId);

@@ -1,6 +1,7 @@
 package registry.server.identity;
 
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -172,6 +173,12 @@ final class SimulatedHost {
         @Nullable ServerStatus status;
         @Nullable ClusterSelector selector;
         boolean isSettled;
+
+        /** The cloud auto-join entry, or null if all join addresses are fixed. */
+        @Nullable SimulatedLookup lookup;
+
+        /** The leaders that have been at a join address since this process started. */
+        Set<Process> leaders = new HashSet<>();
 
         /** When one of a client agent's servers last responded to it. */
         long servedNanos = Long.MIN_VALUE / 2;

@@ -38,6 +38,7 @@ final class SimulatedOperator {
     /** Installs a cluster, takes random actions, heals the network and stops the writes. */
     void runSequence() {
         install();
+        world.hasFailingLookups = true;
         for (int actions = 1 + random.nextInt(MAX_ACTIONS); actions > 0; actions--) {
             act();
         }
@@ -46,6 +47,7 @@ final class SimulatedOperator {
             startStopped();
         }
         world.hasWrites = false;
+        world.hasFailingLookups = false;
         world.steps.add("check");
     }
 
@@ -113,12 +115,12 @@ final class SimulatedOperator {
         world.log("install " + hosts);
         hosts.forEach(world::start);
         world.steps.add("ready");
-        world.run(30);
+        world.run(world.hasAutoJoin ? 60 : 30);
     }
 
     /** Takes one random action, and lets a random time pass. */
     private void act() {
-        switch (random.nextInt(22)) {
+        switch (random.nextInt(world.hasAutoJoin ? 24 : 22)) {
             case 0, 1 -> with("stop", host -> host.process != null, this::kill);
             case 2 -> with("restart", _ -> true, this::restart);
             case 3 -> with("reinstall", _ -> true, this::reinstall);
@@ -201,6 +203,11 @@ final class SimulatedOperator {
                                 world.steps.add("transfer-leader", leader);
                                 world.raft.transferLeadership(leader);
                             });
+            case 22, 23 ->
+                    with(
+                            "add two servers next to",
+                            _ -> hosts.size() + 2 <= MAX_HOSTS,
+                            this::addGroup);
             default -> startStopped();
         }
         world.hasWrites = random.nextInt(3) > 0;
@@ -362,6 +369,15 @@ final class SimulatedOperator {
             pause(3);
             added.join = List.of(next.address);
             restart(added);
+        }
+    }
+
+    /** Adds servers that join a host, but that are enough to bootstrap without it. */
+    private void addGroup(SimulatedHost next) {
+        List<SimulatedHost> group = List.of(add(true, List.of(), 2), add(true, List.of(), 2));
+        for (SimulatedHost host : group) {
+            host.join = List.of(next.address, group.getFirst().address, group.getLast().address);
+            world.start(host);
         }
     }
 

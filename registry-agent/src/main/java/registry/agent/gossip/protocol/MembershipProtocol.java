@@ -83,6 +83,9 @@ public class MembershipProtocol {
 
     private long nameCheckStartedAt;
 
+    /** The time at which the first lookups ended, from which {@code retry_max} counts. */
+    private long seedsKnownAt = ProbeTarget.NEVER;
+
     /** The time at which {@code retry_max} expires, once the seeds are known. */
     private long joinDeadline = ProbeTarget.NEVER;
 
@@ -271,10 +274,14 @@ public class MembershipProtocol {
 
     private void onSeeds(ProtocolEvent.Seeds found) {
         joiner.setSeeds(found.seeds());
+        if (found.isFirstLookupPending()) {
+            return;
+        }
+        seedsKnownAt = Math.min(seedsKnownAt, clock.now());
         // As in Consul, a join address of this node itself counts as a successful join.
         boolean isLimited = joinPolicy.retryMax() > 0 && !found.includesSelf();
         long limit = joinPolicy.retryInterval().toMillis() * joinPolicy.retryMax();
-        joinDeadline = isLimited ? clock.now() - clock.upMillis() + limit : ProbeTarget.NEVER;
+        joinDeadline = isLimited ? seedsKnownAt + limit : ProbeTarget.NEVER;
     }
 
     private void onJoinDeadline() {

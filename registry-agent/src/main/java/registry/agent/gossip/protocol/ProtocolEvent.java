@@ -22,8 +22,11 @@ public sealed interface ProtocolEvent {
      * The response to {@link ProtocolAction.FindSeeds}.
      *
      * @param includesSelf whether a join address is this node's own. Such an address is not a seed.
+     * @param isFirstLookupPending whether the addresses of a cloud auto-join entry are still
+     *     missing
      */
-    record Seeds(Collection<Seed> seeds, boolean includesSelf) implements ProtocolEvent {}
+    record Seeds(Collection<Seed> seeds, boolean includesSelf, boolean isFirstLookupPending)
+            implements ProtocolEvent {}
 
     /** An operator's request to contact the given seeds now. */
     record Join(List<Seed> seeds) implements ProtocolEvent {}

@@ -207,12 +207,14 @@ public final class RetryJoin {
      * addresses and names that cannot be resolved. May block on DNS lookups.
      */
     public ProtocolEvent.Seeds find() {
+        // Read this first, so that a lookup never counts as ended while its addresses are missing.
+        boolean isPending = autoJoin.stream().anyMatch(AutoJoinPoller::isFirstLookupPending);
         Set<InetSocketAddress> addresses = resolveAll();
         boolean includesSelf = addresses.removeIf(isSelf);
         Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
         addresses.forEach(address -> seeds.put(address, Seed.joinAddress(address)));
         remembered.forEach(seed -> seeds.putIfAbsent(seed.address(), seed));
-        return new ProtocolEvent.Seeds(List.copyOf(seeds.values()), includesSelf);
+        return new ProtocolEvent.Seeds(List.copyOf(seeds.values()), includesSelf, isPending);
     }
 
     private Set<InetSocketAddress> resolveAll() {

@@ -28,7 +28,7 @@ class JoinerTest {
     private record Timed(long millis, ProtocolAction action) {}
 
     private final List<Timed> actions = new ArrayList<>();
-    private ProtocolEvent.Seeds seeds = new ProtocolEvent.Seeds(List.of(SEED), false);
+    private ProtocolEvent.Seeds seeds = new ProtocolEvent.Seeds(List.of(SEED), false, false);
 
     /** The event that results from a join request, or null if the request remains pending. */
     private Function<GossipMessage, @Nullable ProtocolEvent> outcome = _ -> null;
@@ -125,7 +125,7 @@ class JoinerTest {
     @Test
     void contactsSeedsOneAtATimeWithSeparateBackoffs() {
         Seed other = Seed.joinAddress(starting("n3", "10.0.0.3").socketAddress());
-        seeds = new ProtocolEvent.Seeds(List.of(SEED, other), false);
+        seeds = new ProtocolEvent.Seeds(List.of(SEED, other), false, false);
         start(30, 0);
         runUntil(4_000);
         assertThat(requestTimes()).containsExactly(0L, 300L, 1_000L, 1_300L, 3_000L, 3_300L);
@@ -156,7 +156,7 @@ class JoinerTest {
         var all = new ArrayList<Seed>();
         joinAddresses.forEach(address -> all.add(Seed.joinAddress(address)));
         remembered.forEach(address -> all.add(new Seed(address, "id")));
-        seeds = new ProtocolEvent.Seeds(all, false);
+        seeds = new ProtocolEvent.Seeds(all, false, false);
         start(30, 0);
         runUntil(2_000);
         step(new ProtocolEvent.Started());
@@ -170,7 +170,7 @@ class JoinerTest {
     /** Starts with 100 join addresses, and delivers a response from one of the first round. */
     private InetSocketAddress joinThroughOneOfHundred(MemberRecord responder) {
         var all = addresses("10.0.1.1", 100).stream().map(Seed::joinAddress).toList();
-        seeds = new ProtocolEvent.Seeds(all, false);
+        seeds = new ProtocolEvent.Seeds(all, false, false);
         start(1, 0);
         runUntil(1);
         Seed seed = Seed.joinAddress(contacted(false).getLast());
@@ -216,7 +216,7 @@ class JoinerTest {
     void stopsContactingAddressThatIsNoLongerListed() {
         start(30, 0);
         runUntil(2_000);
-        seeds = new ProtocolEvent.Seeds(List.of(), false);
+        seeds = new ProtocolEvent.Seeds(List.of(), false, false);
         runUntil(60_000);
         assertThat(requestTimes()).isNotEmpty().allMatch(millis -> millis <= 3_000);
     }
@@ -229,8 +229,19 @@ class JoinerTest {
     }
 
     @Test
+    void retryMaxCountsFromEndOfFirstLookup() {
+        seeds = new ProtocolEvent.Seeds(List.of(), false, true);
+        start(5, 2);
+        runUntil(20_000);
+        seeds = new ProtocolEvent.Seeds(List.of(SEED), false, false);
+        step(seeds);
+        runUntil(40_000);
+        assertThat(timesOf(ProtocolAction.GiveUp.class).getFirst()).isBetween(30_000L, 31_000L);
+    }
+
+    @Test
     void ownJoinAddressSatisfiesRetryMax() {
-        seeds = new ProtocolEvent.Seeds(List.of(SEED), true);
+        seeds = new ProtocolEvent.Seeds(List.of(SEED), true, false);
         start(5, 2);
         runUntil(20_000);
         assertThat(timesOf(ProtocolAction.GiveUp.class)).isEmpty();

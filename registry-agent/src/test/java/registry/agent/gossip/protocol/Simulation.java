@@ -352,6 +352,7 @@ final class Simulation {
                         .filter(other -> other != process.machine)
                         .map(other -> Seed.joinAddress(other.at))
                         .toList(),
+                false,
                 false);
     }
 
