@@ -55,10 +55,13 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WanDirectory.class);
     private static final long MAX_RECONNECT_DELAY_MILLIS = 2_000;
 
-    /** The time after startup by which all running servers are expected to be discovered. */
+    /**
+     * The time after the first lookups by which all running servers are expected to be discovered.
+     */
     static final long DISCOVERY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-    private final long startNanos = Clock.PLATFORM.nanos();
+    /** When the first lookups ended. Valid once {@link #isFirstLookupPending} is false. */
+    private volatile long startNanos;
 
     private final AgentConfig config;
     private final @Nullable TransportTls tls;
@@ -172,6 +175,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 }
             }
         }
+        if (isFirstLookupPending()) {
+            startNanos = Clock.PLATFORM.nanos();
+        }
         entries = current;
         if (!failed.equals(unresponsive)) {
             unresponsive = failed;
@@ -215,6 +221,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 && Clock.PLATFORM.nanos() - discovery.startNanos()
                         >= config.wan().interval().toNanos()
                 && !isConnected(address);
+    }
+
+    private boolean isFirstLookupPending() {
+        return entries.size() < config.wan().servers().size() + autoJoin.size();
     }
 
     /** Returns the RPC addresses of a name, or an empty set if DNS resolution fails. */
@@ -337,7 +347,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      */
     @Override
     public @Nullable ApiException discoveryError() {
-        boolean isStarting = Clock.PLATFORM.nanos() - startNanos < DISCOVERY_TIMEOUT_NANOS;
+        boolean isStarting =
+                isFirstLookupPending()
+                        || Clock.PLATFORM.nanos() - startNanos < DISCOVERY_TIMEOUT_NANOS;
         long resolvedCount = entries.stream().filter(entry -> !entry.addresses().isEmpty()).count();
         boolean isComplete =
                 resolvedCount == config.wan().servers().size() + autoJoin.size()

@@ -23,6 +23,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -466,6 +467,18 @@ class WanDirectoryTest {
         new Site("dc2", offline.at.getPort(), Datacenters.NONE);
         await().until(() -> datacenters.discoveryError() == null);
         assertThat(new DatacenterFailoverClient(client).in("any").call(web).found()).isTrue();
+    }
+
+    @Test
+    @Tag("verify")
+    void discoveryTimesOutOnlyAfterSlowLookupHasEnded(@TempDir Path directory) throws Exception {
+        Path script = Files.writeString(directory.resolve("list"), "sleep 18; exit 1");
+        String address = new Site("dc2", 0, Datacenters.NONE).address();
+        String settings = "\"retry_join_wan\": [\"%s\", \"exec=sh %s\"]".formatted(address, script);
+        var datacenters = closeLater(new WanDirectory(config(settings), null, keys));
+        datacenters.start();
+        await().until(() -> datacenters.discoveryError() == null);
+        assertThat(datacenters.warning().orElse("")).contains("exec=sh");
     }
 
     /**
