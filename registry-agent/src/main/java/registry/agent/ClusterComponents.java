@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +36,7 @@ import registry.rpc.Datacenters;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.ServerStatusPoller;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 import registry.server.Server;
@@ -76,6 +78,9 @@ final class ClusterComponents {
      */
     private final @Nullable ClusterBinding binding;
 
+    /** Whether this agent would give up a cluster with a leader for one at its join addresses. */
+    private final BooleanSupplier mayChangeCluster;
+
     /**
      * Joins the gossip pool and, on a server, starts Raft and opens the RPC port.
      *
@@ -110,10 +115,12 @@ final class ClusterComponents {
                     members.announce(
                             Map.of(MembershipView.CLUSTER_ID, selected.clusterId().orElse(""))));
             binding = selected;
+            mayChangeCluster = selected::hasNewJoinAddresses;
             router = closer.register(new RpcClient(membership, selected, storage.node.id()));
             return;
         }
         binding = null;
+        mayChangeCluster = raftStorage::isProvisional;
         var transport =
                 closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
         server = closer.register(createServer(storage, raftStorage, transport, members, metrics));
@@ -247,10 +254,22 @@ final class ClusterComponents {
 
     /** Lets cloud auto-join observe the leader, and starts the discovery of remote datacenters. */
     void start() {
-        membership.setLeaderCheck(() -> router.leaderAddress().isPresent());
+        membership.setClusterChecks(
+                () -> router.leaderAddress().isPresent(), this::hasFoundCluster);
         if (datacenters != null) {
             datacenters.start();
         }
+    }
+
+    /**
+     * Returns whether this agent no longer depends on join requests. The leader must be a gossip
+     * member, because RPC reconnects on its own after a partition in which the members were reaped.
+     */
+    private boolean hasFoundCluster() {
+        return !mayChangeCluster.getAsBoolean()
+                && router.leaderAddress()
+                        .filter(ServerStatusPoller.proposedAddresses(membership)::containsKey)
+                        .isPresent();
     }
 
     /**

@@ -29,14 +29,19 @@ public final class AutoJoinPoller implements AutoCloseable {
     private static final Duration MIN_INTERVAL = Duration.ofSeconds(1);
     private static final Duration SETTLED_INTERVAL = Duration.ofMinutes(5);
 
+    /** The time for which a result is trusted. A cloud can give an address to another host. */
+    private static final Duration RESULT_TTL = Duration.ofSeconds(30);
+
     private final AutoJoinEntry entry;
     private final Duration interval;
     private final BooleanSupplier isSettled;
-    private final Runnable onChange;
+    private final Runnable onLookup;
+    private final Clock clock;
     private final Loop loop;
 
     private volatile List<String> addresses = List.of();
     private volatile boolean isFirstLookupPending = true;
+    private volatile long lastSuccessNanos;
     private long round;
     private long lastLookupNanos;
 
@@ -45,18 +50,19 @@ public final class AutoJoinPoller implements AutoCloseable {
      *
      * @param interval the retry interval, which is raised to at least one second
      * @param isSettled whether the agent can do without new addresses
-     * @param onChange called after the first lookup and when the addresses change; must not block
+     * @param onLookup called after every lookup; must not block
      */
     public AutoJoinPoller(
             AutoJoinEntry entry,
             Duration interval,
             BooleanSupplier isSettled,
-            Runnable onChange,
+            Runnable onLookup,
             Clock clock) {
         this.entry = entry;
         this.interval = interval.compareTo(MIN_INTERVAL) < 0 ? MIN_INTERVAL : interval;
         this.isSettled = isSettled;
-        this.onChange = onChange;
+        this.onLookup = onLookup;
+        this.clock = clock;
         loop = new Loop("auto-join", clock, this::step);
     }
 
@@ -74,6 +80,11 @@ public final class AutoJoinPoller implements AutoCloseable {
         return addresses;
     }
 
+    /** Returns whether a lookup has found the {@link #addresses} within the last 30 seconds. */
+    public boolean isFresh() {
+        return !addresses.isEmpty() && clock.nanos() - lastSuccessNanos < RESULT_TTL.toNanos();
+    }
+
     /** Returns whether the first lookup has neither finished nor timed out. */
     public boolean isFirstLookupPending() {
         return isFirstLookupPending;
@@ -84,27 +95,25 @@ public final class AutoJoinPoller implements AutoCloseable {
                 || !isSettled.getAsBoolean()
                 || now - lastLookupNanos >= SETTLED_INTERVAL.toNanos()) {
             lastLookupNanos = now;
-            if (refresh() || isFirstLookupPending) {
-                isFirstLookupPending = false;
-                onChange.run();
-            }
+            refresh();
+            isFirstLookupPending = false;
+            onLookup.run();
         }
         Duration delay = round < EARLY_RETRIES ? MIN_INTERVAL.multipliedBy(1L << round) : interval;
         round++;
         return delay.compareTo(interval) < 0 ? delay : interval;
     }
 
-    /** Looks up the entry, and returns whether its addresses have changed. */
-    private boolean refresh() throws InterruptedException {
+    private void refresh() throws InterruptedException {
         try {
             List<String> found = entry.lookUp(System.getenv());
+            lastSuccessNanos = clock.nanos();
             if (!found.equals(addresses)) {
                 addresses = found;
                 log.info(
                         "discovered join addresses: entry=\"{}\" addresses={}",
                         entry,
                         String.join(",", found));
-                return true;
             }
         } catch (IOException e) {
             log.warn(
@@ -112,7 +121,6 @@ public final class AutoJoinPoller implements AutoCloseable {
                     entry,
                     e.getMessage());
         }
-        return false;
     }
 
     /** Stops polling, and cancels a running lookup. */

@@ -78,6 +78,9 @@ public final class GossipMembership implements Membership {
     /** How long startup waits for a server to acknowledge this node's first announcement. */
     private static final long ANNOUNCE_TIMEOUT_MILLIS = 1_000;
 
+    /** The interval at which the agent checks whether the result of a lookup has expired. */
+    private static final Duration LOOKUP_EXPIRY_INTERVAL = Duration.ofSeconds(5);
+
     private final GossipConfig config;
     private final AgentConfig.Gossip options;
     private final UUID id = UUID.randomUUID();
@@ -115,6 +118,7 @@ public final class GossipMembership implements Membership {
     private final Loop seedFinder = new Loop("gossip-seeds", Clock.SYSTEM, _ -> findSeeds());
 
     private volatile BooleanSupplier hasLeader = () -> false;
+    private volatile BooleanSupplier hasFoundCluster = () -> false;
     private volatile boolean isFirstLookupPending;
 
     /**
@@ -201,9 +205,16 @@ public final class GossipMembership implements Membership {
         return seeds.hasOthers();
     }
 
-    /** Sets the nonblocking check for a leader. Cloud auto-join polls less while there is one. */
-    public void setLeaderCheck(BooleanSupplier check) {
-        hasLeader = check;
+    /**
+     * Sets the nonblocking checks that limit cloud auto-join.
+     *
+     * @param hasLeader whether lookups may be rare
+     * @param hasFoundCluster whether only {@linkplain AutoJoinPoller#isFresh fresh} results are
+     *     contacted
+     */
+    public void setClusterChecks(BooleanSupplier hasLeader, BooleanSupplier hasFoundCluster) {
+        this.hasLeader = hasLeader;
+        this.hasFoundCluster = hasFoundCluster;
     }
 
     // Startup
@@ -332,14 +343,18 @@ public final class GossipMembership implements Membership {
     }
 
     private Duration findSeeds() {
-        ProtocolEvent.Seeds found = seeds.find();
-        joinTargets.setSeeds(found.seeds());
-        protocol.accept(found);
-        isFirstLookupPending = found.isFirstLookupPending();
+        List<AutoJoinPoller> contacted =
+                autoJoin.stream()
+                        .filter(entry -> entry.isFresh() || !hasFoundCluster.getAsBoolean())
+                        .toList();
+        RetryJoin.Found found = seeds.find(contacted::contains);
+        joinTargets.setJoinAddresses(found.joinAddresses());
+        protocol.accept(found.toContact());
+        isFirstLookupPending = found.toContact().isFirstLookupPending();
         if (!isFirstLookupPending) {
             canCheckName.complete(null);
         }
-        return Loop.UNTIL_WOKEN;
+        return contacted.isEmpty() ? Loop.UNTIL_WOKEN : LOOKUP_EXPIRY_INTERVAL;
     }
 
     @Override

@@ -55,6 +55,7 @@ public final class ClusterBinding implements AutoCloseable {
             new BackgroundWriter("cluster-file", Clock.SYSTEM, this::write);
 
     private volatile Optional<String> clusterId;
+    private volatile boolean hasNewJoinAddresses;
 
     /** Whether the last step stopped polling the servers. */
     private boolean isSettled;
@@ -116,6 +117,11 @@ public final class ClusterBinding implements AutoCloseable {
     /** Returns the ID of the agent's cluster, or empty until one has been selected. */
     public Optional<String> clusterId() {
         return clusterId;
+    }
+
+    /** Returns {@link ClusterSelector#hasNewJoinAddresses}. */
+    public boolean hasNewJoinAddresses() {
+        return hasNewJoinAddresses;
     }
 
     /**
@@ -222,6 +228,7 @@ public final class ClusterBinding implements AutoCloseable {
                 new ClusterSelector.View(
                         all, members.joinAddresses(), members.joinTargets(), monitor.responses()),
                 now);
+        hasNewJoinAddresses = selector.hasNewJoinAddresses();
         Selection selection = selector.selection();
         if (!selection.clusterId().equals(stored.selection().clusterId())) {
             voters = List.of();

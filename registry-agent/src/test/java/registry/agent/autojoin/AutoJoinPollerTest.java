@@ -15,7 +15,7 @@ class AutoJoinPollerTest {
     private final List<Long> lookupSeconds = new ArrayList<>();
     private List<String> result = List.of("10.0.0.1");
     private boolean hasLeader;
-    private int changes;
+    private int notifications;
 
     private AutoJoinPoller start(int intervalSeconds) {
         AddressSource source =
@@ -28,7 +28,7 @@ class AutoJoinPollerTest {
                         new AutoJoinEntry("test", source),
                         Duration.ofSeconds(intervalSeconds),
                         () -> hasLeader,
-                        () -> changes++,
+                        () -> notifications++,
                         clock);
         poller.start();
         return poller;
@@ -82,6 +82,22 @@ class AutoJoinPollerTest {
         result = List.of("10.0.0.2");
         clock.advance(Duration.ofSeconds(2));
         assertThat(poller.addresses()).containsExactly("10.0.0.2");
-        assertThat(changes).isEqualTo(3);
+        assertThat(notifications).isEqualTo(lookupSeconds.size());
+    }
+
+    @Test
+    void resultIsFreshForThirtySecondsAfterEachSuccessfulLookup() {
+        hasLeader = true;
+        AutoJoinPoller poller = start(30);
+        clock.advance(Duration.ofSeconds(29));
+        assertThat(poller.isFresh()).isTrue();
+        clock.advance(Duration.ofSeconds(1));
+        assertThat(poller.isFresh()).isFalse();
+        clock.advance(Duration.ofMinutes(5));
+        assertThat(poller.isFresh()).as("after an unchanged result").isTrue();
+        result = List.of();
+        clock.advance(Duration.ofMinutes(5));
+        assertThat(poller.isFresh()).as("after a failure").isFalse();
+        assertThat(poller.addresses()).containsExactly("10.0.0.1");
     }
 }

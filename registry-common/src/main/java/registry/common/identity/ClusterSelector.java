@@ -124,7 +124,8 @@ public final class ClusterSelector {
                 .equals(Set.of(clusterId().orElse("")));
     }
 
-    private boolean hasNewJoinAddresses() {
+    /** Returns whether the join addresses have changed, and rule 2 has not confirmed a cluster. */
+    public boolean hasNewJoinAddresses() {
         return !joinAddresses.isEmpty()
                 && !Set.copyOf(joinAddresses).equals(Set.copyOf(selection.joinAddresses()));
     }

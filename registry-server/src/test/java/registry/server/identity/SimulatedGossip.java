@@ -50,9 +50,11 @@ record SimulatedGossip(IdentitySimulation world) {
     }
 
     private boolean contacts(SimulatedHost from, SimulatedHost to) {
+        SimulatedLookup lookup = requireNonNull(from.process).lookup;
+        List<String> contacted = lookup == null ? world.joinAddresses(from) : lookup.contacted();
         return from.side == to.side
                 && (to.nodeId.equals(from.disk.remembered.get(to.address))
-                        || world.knownAddresses(from).contains(to.address));
+                        || contacted.contains(to.address));
     }
 
     private static Peer record(SimulatedHost host) {

@@ -10,6 +10,7 @@ import java.util.stream.Stream;
  */
 final class SimulatedLookup {
     private static final int[] DURATION_SECONDS = {0, 2, 8, 20};
+    private static final long RESULT_TTL_NANOS = Duration.ofSeconds(30).toNanos();
     private static final long RETRY_INTERVAL_NANOS = Duration.ofSeconds(30).toNanos();
     private static final long SETTLED_INTERVAL_NANOS = Duration.ofMinutes(5).toNanos();
 
@@ -19,6 +20,7 @@ final class SimulatedLookup {
     private List<String> result = List.of();
     private long nextEndNanos;
     private long lastEndNanos;
+    private long lastSuccessNanos;
     private long firstEndNanos = Long.MAX_VALUE;
 
     SimulatedLookup(IdentitySimulation world, SimulatedHost host) {
@@ -45,6 +47,7 @@ final class SimulatedLookup {
             world.log(host.name + " fails to look up its join addresses");
         } else {
             result = world.joinAddresses(host);
+            lastSuccessNanos = world.now;
             world.log(host.name + " finds " + result);
         }
         firstEndNanos = Math.min(firstEndNanos, world.now);
@@ -56,6 +59,7 @@ final class SimulatedLookup {
         return world.hosts.stream()
                 .anyMatch(other ->
                         other.isLeader()
+                                && host.process.members.containsKey(other.name)
                                 && other.side == host.side
                                 && other.clusterId().equals(host.clusterId()));
     }
@@ -70,5 +74,14 @@ final class SimulatedLookup {
 
     List<String> addresses() {
         return Stream.concat(fixed.stream(), result.stream()).toList();
+    }
+
+    /** Returns the addresses that receive join requests. */
+    List<String> contacted() {
+        boolean mayChangeCluster =
+                host.isServer ? host.disk.provisional : host.process.selector.hasNewJoinAddresses();
+        return world.now - lastSuccessNanos < RESULT_TTL_NANOS || mayChangeCluster || !hasLeader()
+                ? addresses()
+                : fixed;
     }
 }

@@ -33,10 +33,8 @@ public final class JoinTargets {
         this.table = table;
     }
 
-    /** Replaces the join addresses with those among the given seeds. */
-    public void setSeeds(Collection<Seed> seeds) {
-        Set<String> joinAddresses =
-                seeds.stream().filter(Seed::isJoinAddress).map(Seed::addressText).collect(toSet());
+    public void setJoinAddresses(Collection<Seed> seeds) {
+        Set<String> joinAddresses = seeds.stream().map(Seed::addressText).collect(toSet());
         joinResponses.keySet().retainAll(joinAddresses);
         joinAddresses.forEach(address -> joinResponses.putIfAbsent(address, Optional.empty()));
     }

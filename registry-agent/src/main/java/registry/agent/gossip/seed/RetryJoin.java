@@ -8,6 +8,7 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -28,6 +29,7 @@ import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.agent.gossip.protocol.Seed;
 import registry.api.json.Json;
+import registry.common.limit.LogRateLimiter;
 import registry.common.net.HostPort;
 import registry.common.os.DurableFiles;
 
@@ -57,6 +59,7 @@ public final class RetryJoin {
     private final @Nullable Path file;
     private final Predicate<InetSocketAddress> isSelf;
     private final long incarnation;
+    private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(30));
 
     /** The last known members. */
     private volatile List<Seed> remembered;
@@ -84,6 +87,14 @@ public final class RetryJoin {
             List<String> joined) {
         static final MemberFile NONE = new MemberFile(0, Map.of(), List.of(), List.of());
     }
+
+    /**
+     * The result of {@link #find}.
+     *
+     * @param toContact the seeds that receive join requests
+     * @param joinAddresses all join addresses, including those that are not contacted
+     */
+    public record Found(ProtocolEvent.Seeds toContact, List<Seed> joinAddresses) {}
 
     /**
      * Loads the member file and chooses the incarnation of this process.
@@ -205,27 +216,40 @@ public final class RetryJoin {
     /**
      * Returns the seeds for the join addresses and the remembered members, skipping this node's own
      * addresses and names that cannot be resolved. May block on DNS lookups.
+     *
+     * @param isContacted whether the addresses of a cloud auto-join entry receive join requests
      */
-    public ProtocolEvent.Seeds find() {
+    public Found find(Predicate<AutoJoinPoller> isContacted) {
         // Read this first, so that a lookup never counts as ended while its addresses are missing.
         boolean isPending = autoJoin.stream().anyMatch(AutoJoinPoller::isFirstLookupPending);
-        Set<InetSocketAddress> addresses = resolveAll();
+        Set<InetSocketAddress> addresses = resolveAll(hosts());
+        Set<InetSocketAddress> contacted = new LinkedHashSet<>(addresses);
+        for (AutoJoinPoller entry : autoJoin) {
+            Set<InetSocketAddress> result = resolveAll(entry.addresses());
+            addresses.addAll(result);
+            if (isContacted.test(entry)) {
+                contacted.addAll(result);
+            }
+        }
         boolean includesSelf = addresses.removeIf(isSelf);
+        contacted.retainAll(addresses);
         Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
-        addresses.forEach(address -> seeds.put(address, Seed.joinAddress(address)));
+        contacted.forEach(address -> seeds.put(address, Seed.joinAddress(address)));
         remembered.forEach(seed -> seeds.putIfAbsent(seed.address(), seed));
-        return new ProtocolEvent.Seeds(List.copyOf(seeds.values()), includesSelf, isPending);
+        return new Found(
+                new ProtocolEvent.Seeds(List.copyOf(seeds.values()), includesSelf, isPending),
+                addresses.stream().map(Seed::joinAddress).toList());
     }
 
-    private Set<InetSocketAddress> resolveAll() {
+    private Set<InetSocketAddress> resolveAll(List<String> hosts) {
         Set<InetSocketAddress> resolved = new LinkedHashSet<>();
-        List<String> hosts = new ArrayList<>(hosts());
-        autoJoin.forEach(entry -> hosts.addAll(entry.addresses()));
         for (String name : hosts) {
             try {
                 resolved.addAll(resolve(name));
             } catch (UnknownHostException e) {
-                log.warn("failed to resolve join address: name={}", name);
+                if (warningLimiter.allows(name)) {
+                    log.warn("failed to resolve join address: name={}", name);
+                }
             }
         }
         return resolved;

@@ -57,7 +57,7 @@ class RetryJoinTest {
     }
 
     private static List<InetSocketAddress> addresses(RetryJoin retryJoin) {
-        return retryJoin.find().seeds().stream().map(Seed::address).toList();
+        return retryJoin.find(_ -> true).toContact().seeds().stream().map(Seed::address).toList();
     }
 
     @Test
@@ -77,8 +77,12 @@ class RetryJoinTest {
     @Test
     void findsOwnAddressAmongJoinAddresses() {
         names.put("servers.example", List.of("10.0.0.2", "10.0.0.1"));
-        assertThat(seeds("servers.example").find().includesSelf()).isTrue();
-        assertThat(seeds("10.0.0.2", "10.0.0.1:9301", "gone.example").find().includesSelf())
+        assertThat(seeds("servers.example").find(_ -> true).toContact().includesSelf()).isTrue();
+        assertThat(
+                        seeds("10.0.0.2", "10.0.0.1:9301", "gone.example")
+                                .find(_ -> true)
+                                .toContact()
+                                .includesSelf())
                 .isFalse();
     }
 
@@ -98,7 +102,7 @@ class RetryJoinTest {
         RetryJoin seeds = seeds();
         seeds.forget();
         assertThat(seeds.remember(List.of(TestRecords.member("n2", "10.0.0.2", 8301)))).isFalse();
-        assertThat(seeds.find().seeds()).isEmpty();
+        assertThat(seeds.find(_ -> true).toContact().seeds()).isEmpty();
     }
 
     @Test
@@ -127,9 +131,9 @@ class RetryJoinTest {
         first.write();
         RetryJoin second = seeds();
         assertThat(second.hasOthers()).isTrue();
-        assertThat(second.find().seeds())
+        assertThat(second.find(_ -> true).toContact().seeds())
                 .containsExactly(new Seed(address("10.0.0.2", 8301), "id-n2"));
-        assertThat(seeds("10.0.0.2").find().seeds())
+        assertThat(seeds("10.0.0.2").find(_ -> true).toContact().seeds())
                 .as("a join address accepts any node")
                 .containsExactly(Seed.joinAddress(address("10.0.0.2", 8301)));
         assertThat(second.incarnation()).isGreaterThan(first.incarnation());
@@ -164,6 +168,20 @@ class RetryJoinTest {
                 8301,
                 directory.resolve("m.json"),
                 SELF::equals);
+    }
+
+    @Test
+    void resultThatIsNotContactedRemainsJoinAddress() {
+        names.put("10.0.0.1", List.of("10.0.0.1"));
+        RetryJoin seeds = withEntry("exec=echo 10.0.0.1 10.0.0.2");
+        Seed other = Seed.joinAddress(address("10.0.0.2", 8301));
+        RetryJoin.Found found = seeds.find(_ -> false);
+        assertThat(found.toContact().seeds()).isEmpty();
+        assertThat(found.toContact().includesSelf()).isTrue();
+        assertThat(found.joinAddresses()).containsExactly(other);
+
+        seeds.add("10.0.0.2");
+        assertThat(seeds.find(_ -> false).toContact().seeds()).containsExactly(other);
     }
 
     @Test
