@@ -132,6 +132,6 @@ public final class ApiException extends RuntimeException {
 
     /** Returns whether the ACL token does not exist. RPC carries this only in the error's text. */
     public boolean isTokenUnknown() {
-        return text().equals(ErrorTexts.ACL_NOT_FOUND);
+        return ErrorTexts.reportsUnknownToken(text());
     }
 }

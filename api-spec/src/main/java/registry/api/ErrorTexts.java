@@ -14,4 +14,30 @@ public final class ErrorTexts {
     public static final String ACL_RESET_INDEX = "reset index";
 
     private ErrorTexts() {}
+
+    /** Returns whether a request failed because the agent could not reach a leader. */
+    public static boolean reportsNoLeader(String text) {
+        return text.contains(NO_LEADER);
+    }
+
+    /**
+     * Returns whether the servers responded, but have no leader. An agent that cannot reach its own
+     * servers appends the reason to the text.
+     */
+    public static boolean reportsLeaderlessServers(String text) {
+        return text.strip().equals(NO_LEADER);
+    }
+
+    public static boolean reportsUnknownToken(String text) {
+        return text.strip().equals(ACL_NOT_FOUND);
+    }
+
+    /** Returns whether the text names a missing ACL object, such as an auth method. */
+    public static boolean namesMissingAclObject(String text) {
+        return text.startsWith(ACL_NOT_FOUND + ":");
+    }
+
+    public static boolean reportsEarlierBootstrap(String text) {
+        return text.contains(ACL_RESET_INDEX);
+    }
 }

@@ -68,7 +68,7 @@ public final class AclCommands {
         Response response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
         Optional<String> printedReason = Optional.empty();
         for (int i = 0;
-                i < MAX_BOOTSTRAP_RETRIES && response.text().contains(ErrorTexts.NO_LEADER);
+                i < MAX_BOOTSTRAP_RETRIES && ErrorTexts.reportsNoLeader(response.text());
                 i++) {
             if (i == 0) {
                 terminal.printError("Waiting for the servers to elect a leader ...");

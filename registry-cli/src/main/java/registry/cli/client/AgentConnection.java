@@ -375,20 +375,20 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     private String advice(Response response) {
-        if (response.text().strip().equals(ErrorTexts.ACL_NOT_FOUND)) {
+        if (ErrorTexts.reportsUnknownToken(response.text())) {
             return "\nThe token does not exist. It may have been deleted or may have expired.";
         }
-        if (response.text().startsWith(ErrorTexts.ACL_NOT_FOUND + ":")) {
-            return ""; // The message already names the missing object, such as an auth method.
+        if (ErrorTexts.namesMissingAclObject(response.text())) {
+            return "";
         }
-        if (response.text().contains(ErrorTexts.ACL_RESET_INDEX)) {
+        if (ErrorTexts.reportsEarlierBootstrap(response.text())) {
             return "\nIf the bootstrap token is lost, write the reset index to the file "
                     + "acl-bootstrap-reset in the leader's data directory and try again.";
         }
         if (response.status() == 403 && isAnonymous) {
             return "\nThis request requires an ACL token" + missingTokenHint();
         }
-        if (!response.text().contains(ErrorTexts.NO_LEADER)) {
+        if (!ErrorTexts.reportsNoLeader(response.text())) {
             return "";
         }
         return noLeaderReason().map("\n"::concat).orElse("");

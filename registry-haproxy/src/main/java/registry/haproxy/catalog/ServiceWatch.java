@@ -231,8 +231,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (!response.isOk()) {
             String text = response.text().strip();
             String message = "status " + response.status() + ": " + text;
-            // An agent that cannot reach its own servers appends the reason to this text.
-            throw text.equals(ErrorTexts.NO_LEADER)
+            throw ErrorTexts.reportsLeaderlessServers(text)
                     ? new NoLeaderException(message)
                     : new IOException(message);
         }
