@@ -122,6 +122,21 @@ class OtherNodeIdTest {
     }
 
     @Test
+    void duplicateCannotAddCheckBeforeItsFirstRead() throws Exception {
+        List<JsonNode> before = catalog();
+
+        state.setMaintenance(ALLOW_ALL, "", true, "");
+
+        awaitRejection();
+        assertThat(catalog()).isEqualTo(before);
+
+        register(OTHER_ID, "Check", SerfHealth.critical("n1"));
+        state.startSync();
+        awaitTakeover("own");
+        assertThat(checkIds()).contains("_node_maintenance");
+    }
+
+    @Test
     void reinstalledAgentSyncsOnceItsPredecessorHasFailedAndAgainAfterRestore() throws Exception {
         SnapshotArchive.Saved beforeReinstall = save();
         state.startSync();

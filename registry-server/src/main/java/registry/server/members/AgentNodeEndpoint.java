@@ -121,6 +121,13 @@ public record AgentNodeEndpoint(ServerContext server) {
         if (!caller.isUnrestricted()) {
             CatalogPermissions.register(state, caller, registration);
         }
+        if (registration.skipNodeUpdate() && isOwnedByOtherAgent(state, registration)) {
+            // The command compares the node IDs only if it updates the node.
+            throw new ApiException(
+                    ApiException.Kind.NAME_RESERVED,
+                    "the node name %s belongs to a live agent with another node ID"
+                            .formatted(registration.node()));
+        }
         var command =
                 CatalogOp.Register.fromAgent(
                         CatalogFeature.validator(server).complete(registration));
@@ -132,6 +139,14 @@ public record AgentNodeEndpoint(ServerContext server) {
                 .filter(node -> !CatalogMembers.hasOtherId(node, registration.id()))
                 .ifPresent(node -> server.internalProposer().propose(removal(node)));
         return ApiResponse.json(request, server.requestProposer().propose(command));
+    }
+
+    private static boolean isOwnedByOtherAgent(State state, CatalogRegistration registration) {
+        Node node = CatalogTable.node(state, registration.node());
+        return node != null
+                && CatalogMembers.hasOtherId(node, registration.id())
+                && CatalogTable.hasSerfHealth(state, node.node())
+                && !CatalogTable.hasFailed(state, node.node());
     }
 
     /** Returns the protected node of the same name, if it belongs to another installation. */
