@@ -39,7 +39,6 @@ import registry.it.docs.OpenApi;
  */
 @ExtendWith(NodeLogs.class)
 final class LastChangeIT {
-    private static final int BURSTS_PER_TOPIC = 6;
     private static final List<String> MODES = List.of("leader", "consistent", "stale", "cached");
     private static final List<String> TOKENS =
             List.of(Site.APPLICATION, Site.APPLICATION, Site.READER, Site.MANAGEMENT);
@@ -114,7 +113,7 @@ final class LastChangeIT {
                 }
             }
         }
-        for (int i = 0; i < BURSTS_PER_TOPIC; i++) {
+        for (int i = 0; i < topic.bursts(); i++) {
             site.setChangingLeader(random.nextDouble() < leaderChangesPerBurst);
             burst(site, topic);
             awaitLastChange(site);

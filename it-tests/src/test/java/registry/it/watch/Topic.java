@@ -9,8 +9,11 @@ import java.util.Random;
  * One kind of data, with a random change to it and the blocking queries that observe it.
  *
  * @param paths the queries, relative to {@code /v1/}
+ * @param bursts the number of bursts that one set of watchers observes
  */
-record Topic(Change change, List<String> paths) {
+record Topic(Change change, List<String> paths, int bursts) {
+    private static final int DEFAULT_BURSTS = 6;
+
     interface Change {
         /** Changes the data. No two calls get the same version. */
         void apply(Site site, Random random, int version) throws Exception;
@@ -21,7 +24,8 @@ record Topic(Change change, List<String> paths) {
 
     static final List<Topic> ALL =
             List.of(
-                    keys("many", 1),
+                    // These reads move to another thread, which makes a race most likely.
+                    keys("many", 1).withBursts(30),
                     keys("few", 1),
                     // The responses cross the limits of 32 KiB and 64 KiB.
                     keys("few", 60_000),
@@ -67,7 +71,11 @@ record Topic(Change change, List<String> paths) {
                             "event/list?name=deploy"));
 
     private Topic(Change change, String... paths) {
-        this(change, List.of(paths));
+        this(change, List.of(paths), DEFAULT_BURSTS);
+    }
+
+    private Topic withBursts(int count) {
+        return new Topic(change, paths, count);
     }
 
     private static Topic keys(String prefix, int maxPaddingBytes) {
