@@ -15,6 +15,8 @@ import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,17 +31,24 @@ class CheckSchedulerTest {
     private final FakeServers servers = new FakeServers();
     private final CheckScheduler scheduler = scheduler(CheckKind.ALL);
     private final BlockingQueue<CheckResult> results = new LinkedBlockingQueue<>();
+    private final List<CheckScheduler.Job> jobs = new ArrayList<>();
 
     @TempDir Path dir;
 
+    @AfterEach
+    void stopJobs() {
+        jobs.forEach(CheckScheduler.Job::stop);
+    }
+
+    private CheckScheduler.Job start(
+            CheckDefinition check, String status, Consumer<CheckResult> listener) {
+        jobs.add(scheduler.start(check, () -> status, false, servers, listener));
+        return jobs.getLast();
+    }
+
     @Test
     void runsCheckPromptlyAndRepeatedly() throws Exception {
-        scheduler.start(
-                Checks.script("a", Duration.ofMillis(100), "echo hi"),
-                () -> "critical",
-                false,
-                servers,
-                results::add);
+        start(Checks.script("a", Duration.ofMillis(100), "echo hi"), "critical", results::add);
         for (int run = 0; run < 3; run++) {
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.passing("hi\n"));
@@ -49,12 +58,7 @@ class CheckSchedulerTest {
     @Test
     void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
-                scheduler.start(
-                        Checks.script("a", MINUTE, "true"),
-                        () -> "critical",
-                        false,
-                        servers,
-                        results::add);
+                start(Checks.script("a", MINUTE, "true"), "critical", results::add);
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -65,11 +69,9 @@ class CheckSchedulerTest {
     void runNowDuringRunTriggersAnotherRun() {
         var job = new CompletableFuture<CheckScheduler.Job>();
         job.complete(
-                scheduler.start(
+                start(
                         Checks.script("a", MINUTE, "true"),
-                        () -> "critical",
-                        false,
-                        servers,
+                        "critical",
                         result -> {
                             if (results.isEmpty()) {
                                 job.join().runNow();
@@ -116,13 +118,7 @@ class CheckSchedulerTest {
     @Test
     void reportsResultOnlyAfterThresholdIsReached() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
-        CheckScheduler.Job job =
-                scheduler.start(
-                        countingCheck(exit, 3, 0, 2),
-                        () -> "critical",
-                        false,
-                        servers,
-                        results::add);
+        CheckScheduler.Job job = start(countingCheck(exit, 3, 0, 2), "critical", results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -138,13 +134,7 @@ class CheckSchedulerTest {
     @Test
     void reportsWarningBeforeCriticalThreshold() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
-        CheckScheduler.Job job =
-                scheduler.start(
-                        countingCheck(exit, 0, 2, 3),
-                        () -> "passing",
-                        false,
-                        servers,
-                        results::add);
+        CheckScheduler.Job job = start(countingCheck(exit, 0, 2, 3), "passing", results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
@@ -174,11 +164,9 @@ class CheckSchedulerTest {
     void stoppedCheckReportsNothing() throws Exception {
         Path pid = dir.resolve("pid");
         CheckScheduler.Job job =
-                scheduler.start(
+                start(
                         Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"),
-                        () -> "critical",
-                        false,
-                        servers,
+                        "critical",
                         results::add);
         awaitWakeUp().until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
@@ -208,8 +196,9 @@ class CheckSchedulerTest {
                                 .getBytes(UTF_8),
                         CheckDefinition.class);
 
-        scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
-                .start(definition, () -> "critical", false, servers, results::add);
+        jobs.add(
+                scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
+                        .start(definition, () -> "critical", false, servers, results::add));
 
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }

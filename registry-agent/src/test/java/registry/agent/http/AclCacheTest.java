@@ -36,6 +36,7 @@ class AclCacheTest {
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
 
     @TempDir private Path dataDir;
+    private AgentTokens tokens;
 
     /** The servers deny the anonymous token if it has an unreadable policy. */
     @Test
@@ -50,7 +51,9 @@ class AclCacheTest {
 
         cache.start();
 
-        await().until(cache::isEnabled);
+        // The cache enforces ACLs first, and then saves the setting for the next startup.
+        await().until(tokens::isAclEnabled);
+        assertThat(cache.isEnabled()).isTrue();
     }
 
     @Test
@@ -80,7 +83,7 @@ class AclCacheTest {
 
     private AclCache newCache(String json, ServerClient servers) throws IOException {
         AgentConfig config = TestConfigs.load(json, false);
-        var tokens = new AgentTokens(dataDir, config.acl().tokens());
+        tokens = new AgentTokens(dataDir, config.acl().tokens());
         return new AclCache(servers, tokens, config, executor, clock);
     }
 }
