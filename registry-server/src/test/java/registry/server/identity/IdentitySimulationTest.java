@@ -59,6 +59,28 @@ class IdentitySimulationTest {
         assertThatThrownBy(() -> run(1_000, bug)).hasMessageStartingWith(violation);
     }
 
+    /** Another cluster finds the new server first, because it still has that join address. */
+    @Test
+    void newServerJoinsClusterFromItsLookupInsteadOfFirstVisibleOne() {
+        for (long seed = 1; seed <= 50; seed++) {
+            var world = new IdentitySimulation(seed, Bug.NONE);
+            var operator = new SimulatedOperator(world);
+            SimulatedHost intended = operator.add(true, List.of(), 1);
+            SimulatedHost added = operator.add(true, List.of(intended.address), 0);
+            world.start(intended);
+            world.start(operator.add(true, List.of(added.address), 1));
+            world.run(30);
+
+            world.hasAutoJoin = true;
+            world.start(added);
+            world.run(60);
+
+            world.check(
+                    added.runsRaft() && added.clusterId().equals(intended.clusterId()),
+                    "a server did not join the cluster from its lookup");
+        }
+    }
+
     private static void run(int sequences, Bug bug) {
         long first = Long.getLong("registry.seed", 1);
         for (long seed = first; seed < first + sequences; seed++) {

@@ -247,7 +247,7 @@ final class SimulatedOperator {
         return "10.0.0." + ++hostNumber + ":" + SimulatedGossip.RPC_PORT;
     }
 
-    private SimulatedHost add(boolean isServer, List<String> join, int expect) {
+    SimulatedHost add(boolean isServer, List<String> join, int expect) {
         String address = newAddress();
         var host =
                 new SimulatedHost(

@@ -11,12 +11,14 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.autojoin.AutoJoinPoller;
 import registry.agent.gossip.member.TestRecords;
 import registry.agent.gossip.protocol.Seed;
+import registry.agent.log.AgentLog;
 import registry.common.task.VirtualClock;
 
 class RetryJoinTest {
@@ -72,6 +74,21 @@ class RetryJoinTest {
         names.put("gone.example", List.of("10.0.0.8"));
         assertThat(addresses(retryJoin))
                 .containsExactly(address("10.0.0.7", 8301), address("10.0.0.8", 9301));
+    }
+
+    @Test
+    void warnsOnceForEachUnresolvableNameDespiteFrequentAttempts() throws Exception {
+        RetryJoin retryJoin = seeds("first.invalid", "second.invalid");
+        List<String> lines = new CopyOnWriteArrayList<>();
+
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            addresses(retryJoin);
+            addresses(retryJoin);
+        }
+
+        assertThat(String.join("", lines))
+                .containsOnlyOnce("name=first.invalid")
+                .containsOnlyOnce("name=second.invalid");
     }
 
     @Test
