@@ -62,7 +62,7 @@
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
     <logback.version>1.6.10</logback.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <pcollections.version>5.0.0</pcollections.version>
     <!-- Later versions warn about the generated code of JRaft. See ADR 7. -->
     <protobuf.version>3.25.5</protobuf.version>
