@@ -144,6 +144,7 @@ exec_java() {
         --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
         -Dorg.eclipse.jetty.util.referencesPerCacheLine=16 -Djava.locale.providers=FALLBACK \
         -Dstdout.encoding=UTF-8 -Dstderr.encoding=UTF-8 \
-        "-Dregistry.command=${0##*/}" "-Dregistry.files=$files" '-Djdk.serialFilter=!*' "-Djava.security.properties=$home/lib/java.security" "-Djava.library.path=$home/lib/native" \
+        "-Dregistry.command=${0##*/}" "-Dregistry.launcher=$0" "-Dregistry.files=$files" \
+        '-Djdk.serialFilter=!*' "-Djava.security.properties=$home/lib/java.security" "-Djava.library.path=$home/lib/native" \
         $user_flags -cp "$jar" "$main" "$@"
 }

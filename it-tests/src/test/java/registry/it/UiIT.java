@@ -223,7 +223,7 @@ final class UiIT {
         assertThat(browser.texts(".effects li"))
                 .containsExactly("Critical cart", "Critical mailer");
         assertThat(browser.texts(".problem .copyable code"))
-                .containsExactly("journalctl -u registry", "registry force-leave doomed");
+                .containsExactly("journalctl -u registry -u consul", "registry force-leave doomed");
         deregister("doomed");
     }
 

@@ -2,16 +2,19 @@ package registry.agent;
 
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.DiskIo;
@@ -20,13 +23,16 @@ import registry.common.task.Loop;
 
 /**
  * A periodic check for problems that an operator has to fix. It detects a nearly full disk, blocked
- * gossip traffic, and a failed connection to another datacenter. It also detects an enabled systemd
- * unit that may start Consul instead of this agent at the next boot.
+ * gossip traffic, and a failed connection to another datacenter. It also detects that another
+ * program, such as Consul, may start in place of this agent.
  */
 final class HostMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostMonitor.class);
     private static final Duration CHECK_INTERVAL = Duration.ofMinutes(1);
     private static final Path SYSTEMD_UNITS_DIR = Path.of("/etc/systemd/system");
+    private static final Path OWN_CGROUPS = Path.of("/proc/self/cgroup");
+    private static final Pattern AGENT_UNIT = Pattern.compile("(?m)/(registry|consul)\\.service$");
+    private static final byte[] ELF_MAGIC = {0x7f, 'E', 'L', 'F'};
     private static final int MAX_DISK_USAGE_PERCENT = 90;
 
     private final Path dataDir;
@@ -60,7 +66,10 @@ final class HostMonitor implements AutoCloseable {
 
     private Duration check() throws InterruptedException {
         var warnings = new TreeMap<String, String>();
-        DiskIo.call(() -> checkConsulUnit(SYSTEMD_UNITS_DIR))
+        Path launcher = Path.of(System.getProperty("registry.launcher", ""));
+        DiskIo.call(() ->
+                        checkLauncher(launcher)
+                                .or(() -> checkOtherUnit(OWN_CGROUPS, SYSTEMD_UNITS_DIR)))
                 .ifPresent(text -> warnings.put("consul", text));
         DiskIo.call(() -> checkDiskUsage(dataDir)).ifPresent(text -> warnings.put("disk", text));
         port.get().ifPresent(text -> warnings.put("port", text));
@@ -83,37 +92,53 @@ final class HostMonitor implements AutoCloseable {
     }
 
     /**
-     * Returns a warning if an enabled {@code consul.service} starts a program other than {@code
-     * registry}. The unit from the {@code registry-as-consul} package starts {@code registry} and
-     * is not reported.
+     * Returns a warning if a binary has replaced the launcher, which is a shell script in every
+     * build. A tool that installs Consul either replaces the link of a migrated host or writes
+     * through it, so the link's target proves nothing.
      *
+     * @param launcher the path by which this agent was started
+     */
+    static Optional<String> checkLauncher(Path launcher) {
+        try (InputStream in = Files.newInputStream(launcher)) {
+            if (Arrays.equals(in.readNBytes(ELF_MAGIC.length), ELF_MAGIC)) {
+                return Optional.of(
+                        launcher
+                                + " has been replaced, so a restart may start Consul with outdated "
+                                + "data; link it to registry again, or reinstall registry-agent if "
+                                + "it still links there");
+            }
+        } catch (IOException e) {
+            log.debug("failed to read the launcher: error={}", e.toString());
+        }
+        return Optional.empty();
+    }
+
+    /**
+     * Returns a warning if this agent runs in {@code registry.service} or {@code consul.service},
+     * and the other unit is enabled.
+     *
+     * @param cgroups the file that lists this process's control groups; see cgroups(7)
      * @param units the directory that contains systemd's links to enabled units
      */
-    static Optional<String> checkConsulUnit(Path units) {
+    static Optional<String> checkOtherUnit(Path cgroups, Path units) {
         try (DirectoryStream<Path> targets = Files.newDirectoryStream(units, "*.wants")) {
+            Matcher own = AGENT_UNIT.matcher(Files.readString(cgroups));
+            if (!own.find()) {
+                return Optional.empty();
+            }
+            String other = own.group(1).equals("consul") ? "registry" : "consul";
             for (Path target : targets) {
-                Path unit = target.resolve("consul.service");
-                if (Files.exists(unit) && !startsRegistry(unit)) {
+                if (Files.exists(target.resolve(other + ".service"))) {
                     return Optional.of(
-                            "consul.service is enabled, so Consul may start instead of "
-                                    + "registry at the next boot; run: systemctl disable consul");
+                            ("%s.service is enabled, so it may start instead of this agent at the "
+                                            + "next boot; run: systemctl disable %s")
+                                    .formatted(other, other));
                 }
             }
         } catch (IOException e) {
             log.debug("failed to read systemd units: error={}", e.toString());
         }
         return Optional.empty();
-    }
-
-    private static boolean startsRegistry(Path unit) throws IOException {
-        try (Stream<String> lines = Files.lines(unit)) {
-            Optional<Path> program =
-                    lines.filter(line -> line.startsWith("ExecStart="))
-                            .map(line -> line.substring("ExecStart=".length()).split(" ", 2)[0])
-                            .map(Path::of)
-                            .findFirst();
-            return program.isPresent() && program.get().toRealPath().endsWith("registry");
-        }
     }
 
     /** Returns a warning if the disk is nearly full or its usage cannot be read. */

@@ -5,51 +5,59 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.BeforeEach;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Tests the detection of an enabled Consul systemd unit. The fixture is a directory tree with a
- * unit file, the symlink that enables the unit, and an executable.
- */
+/** Tests the warnings that another program may start in place of the agent. */
 class HostMonitorTest {
+    private static final Path LAUNCHER = Path.of("../registry-cli/src/main/dist/bin/registry");
+
     @TempDir Path root;
-    private Path units;
-    private Path link;
 
-    @BeforeEach
-    void createDirectories() throws IOException {
-        units = root.resolve("system");
-        link = Files.createDirectories(units.resolve("multi-user.target.wants"));
-        link = link.resolve("consul.service");
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void warnsWhenBinaryReplacesLinkOrItsTarget(boolean replacesLink) throws IOException {
+        Path target = Files.copy(LAUNCHER, root.resolve("registry"));
+        Path link = Files.createSymbolicLink(root.resolve("consul"), target);
+        assertThat(HostMonitor.checkLauncher(link)).isEmpty();
+
+        if (replacesLink) {
+            Files.delete(link);
+        }
+        Files.write(link, Files.readAllBytes(Path.of("/bin/sh")));
+        assertThat(HostMonitor.checkLauncher(link).orElseThrow())
+                .startsWith(link + " has been replaced")
+                .doesNotContain("disable");
     }
 
-    private void enable(String program) throws IOException {
-        Path unit = root.resolve("consul.service");
-        Path bin = root.resolve("consul");
-        Files.createSymbolicLink(bin, Files.createFile(root.resolve(program)));
-        Files.writeString(unit, "[Service]\nExecStart=" + bin + " agent -config-dir=/etc\n");
-        Files.createSymbolicLink(link, unit);
+    @ParameterizedTest
+    @CsvSource({
+        "registry.service, registry,",
+        "registry.service, registry consul, systemctl disable consul",
+        "consul.service, consul,",
+        "consul.service, registry consul, systemctl disable registry",
+        "session-1.scope, registry consul,",
+        "test-registry.service, consul,"
+    })
+    void advisesDisablingOnlyTheUnitThatDoesNotRunTheAgent(
+            String own, String enabled, String advice) throws IOException {
+        Path cgroups = Files.writeString(root.resolve("cgroup"), "0::/system.slice/" + own + "\n");
+        Path wants = Files.createDirectory(root.resolve("multi-user.target.wants"));
+        for (String unit : enabled.split(" ")) {
+            Files.createFile(wants.resolve(unit + ".service"));
+        }
+        assertThat(HostMonitor.checkOtherUnit(cgroups, root).map(text -> text.split("run: ")[1]))
+                .isEqualTo(Optional.ofNullable(advice));
     }
 
     @Test
-    void warnsWhenConsulUnitIsEnabled() throws IOException {
-        assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
-        enable("consul-1.9.8");
-        assertThat(HostMonitor.checkConsulUnit(units)).get().asString().endsWith("disable consul");
-        Files.delete(link);
-        assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
-    }
-
-    @Test
-    void ignoresConsulUnitThatStartsRegistry() throws IOException {
-        enable("registry");
-        assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
-    }
-
-    @Test
-    void ignoresMissingUnitDirectory() {
-        assertThat(HostMonitor.checkConsulUnit(root.resolve("none"))).isEmpty();
+    void ignoresMissingFiles() {
+        Path missing = root.resolve("none");
+        assertThat(HostMonitor.checkLauncher(missing)).isEmpty();
+        assertThat(HostMonitor.checkOtherUnit(missing, missing)).isEmpty();
     }
 }

@@ -20,7 +20,8 @@ import registry.api.HealthSummary.Subject;
 
 /** The phrases of the health summary, which the web UI, the CLI and the log all show. */
 final class HealthMessages {
-    static final String SHOW_AGENT_LOG = "journalctl -u registry";
+    /** Names both units, because a host that was migrated from Consul keeps its unit. */
+    static final String SHOW_AGENT_LOG = "journalctl -u registry -u consul";
 
     private static final int MAX_NAMES = 4;
 

@@ -40,7 +40,8 @@ final class MemberFindings {
                     .withZone(ZoneOffset.UTC);
 
     /** Unlike {@code registry reload}, it needs no server to verify a token. */
-    private static final String RELOAD_COMMAND = "systemctl reload registry";
+    private static final String RELOAD_COMMAND =
+            "systemctl reload registry || systemctl reload consul";
 
     private MemberFindings() {}
 

@@ -302,7 +302,7 @@ class HealthEvaluatorTest {
                     """
                     _node_maintenance | To end maintenance, run on a: registry maint -disable
                     _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
-                    serfHealth | Check the agent's log on a. With systemd: journalctl -u registry. If the node will not return, remove it: registry force-leave a
+                    serfHealth | Check the agent's log on a. With systemd: journalctl -u registry -u consul. If the node will not return, remove it: registry force-leave a
                     http | ``
                     """)
     void suggestsRemediationForFailingCheck(String check, String remediation) {
@@ -588,12 +588,12 @@ class HealthEvaluatorTest {
                     """
                     true  | 3 | s3 | Server s3 is unreachable: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network
                     true  | 5 | s3 | Server s3 is unreachable: 4 of 5 servers are available, and the cluster can tolerate 1 more failure. Start s3, or check the network
-                    true  | 5 | s3 s4=UNHEALTHY | Server s3 is unreachable. Server s4 is running but unhealthy: 3 of 5 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network. Check the log on s4. With systemd: journalctl -u registry
+                    true  | 5 | s3 s4=UNHEALTHY | Server s3 is unreachable. Server s4 is running but unhealthy: 3 of 5 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network. Check the log on s4. With systemd: journalctl -u registry -u consul
                     false | 3 | s1 s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Servers s1 and s3 are unreachable. Start s1 and s3, or check the network
                     false | 1 | s1 | The cluster has no leader: 0 of 1 server is available, but a quorum requires 1. Server s1 is unreachable. Start s1, or check the network
                     false | 2 | s1 | The cluster has no leader: 1 of 2 servers is available, but a quorum requires 2. Server s1 is unreachable. Start s1, or check the network
-                    false | 3 | s1=DATA_LOST s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Server s3 is unreachable. Server s1 is running with missing Raft data. Start s3, or check the network. Check the log on s1. With systemd: journalctl -u registry
-                    false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs. With systemd: journalctl -u registry
+                    false | 3 | s1=DATA_LOST s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Server s3 is unreachable. Server s1 is running with missing Raft data. Start s3, or check the network. Check the log on s1. With systemd: journalctl -u registry -u consul
+                    false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs. With systemd: journalctl -u registry -u consul
                     false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to the server port
                     true  | 3 | s3=DISCONNECTED | Server s3 is not accepting connections from the leader: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Check that the server port (ports.server, default 8300) is open on s3
                     false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that at least bootstrap_expect servers have joined: registry status
