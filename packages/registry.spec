@@ -42,7 +42,8 @@ Summary: consul command and service for registry
 BuildArch: noarch
 AutoReqProv: no
 Requires: registry-agent >= 0.9.0~
-Requires(post): registry-agent
+Requires(posttrans): shadow-utils
+Requires(preun): registry-agent
 Conflicts: consul
 %description -n registry-as-consul
 Provides /usr/bin/consul and consul.service, so that existing scripts and systemd units work unchanged.
@@ -69,6 +70,7 @@ if [ $1 = 1 ]; then
     # existing directory must not change: Consul may still be using it.
     [ -e /etc/consul.d ] || install -d -m 750 -g registry /etc/consul.d
     echo "registry: to configure the agent, run \"registry setup\". See /usr/share/doc/registry-agent/docs/getting-started/cluster.md"
+    echo "registry: to replace Consul instead, see /usr/share/doc/registry-agent/docs/guides/migrate-from-consul.md"
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
@@ -83,6 +85,9 @@ fi
 %preun -n registry-agent
 if [ $1 = 0 ] && [ -d /run/systemd/system ]; then
     systemctl --quiet disable --now registry.service || :
+    if /usr/lib/registry/bin/runs-registry consul; then
+        systemctl stop consul.service || :
+    fi
 fi
 
 %preun -n registry-haproxy
@@ -96,11 +101,19 @@ if [ -d /run/systemd/system ]; then
     systemctl try-restart registry-haproxy.service || :
 fi
 
-%post -n registry-as-consul
-# Configurations for HashiCorp's package expect this directory. An existing one may hold Consul's data.
-[ -e /opt/consul ] || [ -L /opt/consul ] || install -d -m 700 -o registry -g registry /opt/consul
+%posttrans -n registry-as-consul
+# Configurations for HashiCorp's package expect this user and directory. An existing one may hold Consul's data. This
+# scriptlet runs last, because removing Consul in the same transaction can delete the user.
+if ! getent passwd consul >/dev/null; then
+    getent group consul >/dev/null || groupadd --system consul
+    useradd --system --gid consul --home-dir /opt/consul --shell /sbin/nologin --comment "registry agent" consul
+fi
+[ -e /opt/consul ] || [ -L /opt/consul ] || install -d -m 700 -o consul -g "$(id -g consul)" /opt/consul
+if [ -d /run/systemd/system ]; then
+    systemctl daemon-reload || :
+fi
 
 %preun -n registry-as-consul
-if [ $1 = 0 ] && [ -d /run/systemd/system ]; then
+if [ $1 = 0 ] && [ -d /run/systemd/system ] && /usr/lib/registry/bin/runs-registry consul; then
     systemctl --quiet disable --now consul.service || :
 fi

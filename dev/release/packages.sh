@@ -103,8 +103,11 @@ ln -s registry "$consul/$bash_completions/consul"
 # Zsh needs no link, because the first line of _registry names both commands.
 ln -s registry.fish "$consul/$fish_completions/consul.fish"
 ln -s registry.1.gz "$consul/usr/share/man/man1/consul.1.gz"
+# Like the unit of HashiCorp's package, consul.service runs as consul and has no sandbox.
 sed -e 's,/usr/bin/registry,/usr/bin/consul,' -e 's,^Description=.*,Description=registry agent (replaces Consul),' \
-    -e '/^\[Unit\]/a Conflicts=registry.service' -e '/^EnvironmentFile=/a EnvironmentFile=-/etc/consul.d/consul.env' \
+    -e 's,^User=.*,User=consul\n# This group can read the /etc/consul.d that registry-agent creates.\nSupplementaryGroups=registry,' \
+    -e '/^EnvironmentFile=/a EnvironmentFile=-/etc/consul.d/consul.env' \
+    -e '/^StateDirectory/d' -e '/^UMask=/d' -e '/^CapabilityBoundingSet=/,/^$/{/./d}' \
     "$agent/$units/registry.service" >"$consul/$units/consul.service"
 
 for package in registry-agent registry-haproxy registry-as-consul; do
@@ -154,7 +157,7 @@ deb registry-haproxy 'Architecture: all' 'Depends: registry-agent (>= 0.9.0~)' '
     ' Generates the HAProxy configuration from the healthy instances of your' \
     ' services. Most changes are applied through the HAProxy Runtime API and' \
     ' need no reload.'
-deb registry-as-consul 'Architecture: all' 'Depends: registry-agent (>= 0.9.0~)' 'Provides: consul' 'Conflicts: consul' 'Replaces: consul' \
+deb registry-as-consul 'Architecture: all' 'Depends: adduser, registry-agent (>= 0.9.0~)' 'Provides: consul' 'Conflicts: consul' 'Replaces: consul' \
     'Description: consul command and service for registry' \
     ' Provides /usr/bin/consul and consul.service, so that existing scripts and' \
     ' systemd units work unchanged.'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the packages in target/packages by running the commands of the installation, cluster, upgrade and migration
 # guides. Each test host is a Debian root file system without Java that runs systemd in its own namespaces. Requires
-# root, debootstrap, openssl, Python 3 and rpm. The first run downloads Debian's packages.
+# root, debootstrap, micromamba, openssl, Python 3 and rpm. The first run downloads Debian's packages.
 #   dev/test/packages-test.sh          runs all parts
 #   dev/test/packages-test.sh PART...  runs only the named parts. Name them in this order:
 #                                 one consul legacy cluster haproxy upgrade alerts rpm migration
@@ -49,6 +49,8 @@ if [[ -z ${PACKAGES_TEST-} ]]; then
     rm -rf "$work"
     mkdir -p "$work"
     [[ -d $base/opt/pebble ]] || make_base
+    CONSUL=$(sh dev/install/consul.sh) || die "Consul is not available. Install micromamba, or set CONSUL"
+    export CONSUL
     # The namespaces ensure that all processes and mounts are removed when this script exits.
     PACKAGES_TEST=1 exec unshare --mount --net --pid --fork --kill-child --mount-proc --propagation private "$0" "$@"
 fi
@@ -180,10 +182,11 @@ part_one() {
     within 90 one 'test "$(systemctl show -p NRestarts --value registry)" -ge 1 && systemctl is-active registry'
     on_host one 'rm -r /run/systemd/system/registry.service.d; systemctl daemon-reload'
 
-    say 'one: the consul command and service'
-    on_host one 'apt install ./registry-as-consul_*.deb && systemctl disable --now registry && systemctl enable --now consul && consul members' >"$work/last" 2>&1
+    say 'one: the consul command works, and its unit cannot displace the agent'
+    on_host one 'apt install ./registry-as-consul_*.deb; systemctl start consul || systemctl stop consul
+        systemctl is-active registry; test "$(stat -c %U /var/lib/registry)" = registry' >"$work/last" 2>&1 || die "$(cat "$work/last")"
     within 60 one "$leader && consul catalog services | grep -qx ssh"
-    on_host one 'consul leave; sleep 2; test "$(systemctl is-active consul)" = inactive && apt purge registry-as-consul' >"$work/last" 2>&1
+    on_host one 'consul leave; sleep 2; test "$(systemctl is-active registry)" = inactive && apt purge registry-as-consul' >"$work/last" 2>&1
 
     follow "$install_page" Uninstall
     on_host one 'rm /etc/consul.d/{00-setup.hcl,ssh.json} /var/lib/registry-snapshots/*.snap; rmdir /etc/consul.d /opt/consul /var/lib/registry-snapshots
@@ -197,14 +200,19 @@ part_one() {
 part_consul() {
     boot consul 10.0.0.16
     on_host consul 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb
-        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1" >/etc/consul.d/consul.hcl
+        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1 ports { dns = 53 }" >/etc/consul.d/consul.hcl
+        echo RACK=7 >>/etc/default/registry
         echo SITE=north >/etc/consul.d/consul.env
         systemctl enable --now consul' >"$work/last" 2>&1 || die "$(cat "$work/last")"
     within 60 consul "$leader"
     on_host consul 'set -x
         grep -zx SITE=north "/proc/$(systemctl show -p MainPID --value consul)/environ"
-        test "$(systemctl show -p ProtectHome -p ProtectSystem -p User consul | sort | xargs)" = "ProtectHome=yes ProtectSystem=full User=registry"
+        grep -zx RACK=7 "/proc/$(systemctl show -p MainPID --value consul)/environ"
+        test "$(systemctl show -p NoNewPrivileges -p ProtectHome -p ProtectSystem -p User consul | sort | xargs)" = "NoNewPrivileges=no ProtectHome=no ProtectSystem=no User=consul"
+        chown -R consul:consul /etc/consul.d; chmod 640 /etc/consul.d/consul.hcl
+        systemctl restart consul; systemctl reload consul
         apt purge registry-as-consul
+        test -z "$(pgrep -u consul; find /etc/systemd -name consul.service)"
         test -d /opt/consul/db
         # An existing directory keeps its owner and mode.
         chown nobody /opt/consul; chmod 751 /opt/consul
@@ -353,14 +361,19 @@ part_haproxy() {
     say 'haproxy: ok'
 }
 
+# Repacks the package $1 with a higher version, as $work/$1_new.deb.
+next_version() {
+    local new=$work/new
+    dpkg-deb -R "$packages/$1"_*.deb "$new"
+    sed -i "s/^Version: .*/&+new/" "$new/DEBIAN/control"
+    dpkg-deb --root-owner-group -Zgzip -z0 -b "$new" "$work/$1_new.deb" >/dev/null
+    rm -r "$new"
+}
+
 # Upgrades the cluster under load. part_cluster must run first.
 part_upgrade() {
-    local name version new=$work/new
-    dpkg-deb -R "$packages"/registry-agent_*.deb "$new"
-    version=$(sed -n 's/^Version: //p' "$new/DEBIAN/control")
-    sed -i "s/^Version: .*/&+new/" "$new/DEBIAN/control"
-    dpkg-deb --root-owner-group -Zgzip -z0 -b "$new" "$work/registry-agent_new.deb" >/dev/null
-    rm -r "$new"
+    local name
+    next_version registry-agent
     for name in s1 s2 s3 web1 web2; do
         mkdir "$work/$name/root/root/new"
         cp "$work/registry-agent_new.deb" "$work/$name/root/root/new"
@@ -382,7 +395,7 @@ part_upgrade() {
     follow "$upgrade_page"
     rm "$work/all"
     for name in s1 s2 s3 web1 web2; do
-        on_host "$name" "dpkg-query -W registry-agent | grep -qF '$version+new'; systemctl is-active registry
+        on_host "$name" "dpkg-query -W registry-agent | grep -qF +new; systemctl is-active registry
             readlink /proc/\$(systemctl show -p MainPID --value registry)/exe | grep 'runtime/bin/java\$'" >"$work/last" 2>&1 \
             || die "$name does not run the new version: $(cat "$work/last")"
     done
@@ -466,7 +479,7 @@ part_rpm() {
     ip address add 10.0.0.12/24 dev switch
     chroot "$root" sh -ec '
         test "$(stat -c "%a %U:%G" /etc/consul.d)" = "750 root:registry"
-        test "$(stat -c "%a %U:%G" /opt/consul)" = "700 registry:registry"
+        test "$(stat -c "%a %U:%G" /opt/consul)" = "700 consul:consul"
         registry setup -server -acl=false -bind=127.0.0.1
         su -s /bin/sh registry -c "registry validate /etc/consul.d"
         registry-haproxy run --help >/dev/null
@@ -479,143 +492,7 @@ part_rpm() {
     say 'rpm: ok'
 }
 
-migration_page=docs/guides/migrate-from-consul.md
-consul_key=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=
-
-# Installs the package on the host $1, next to stubs of Consul and Nomad, and prepares the units as the migration guide
-# describes. The stub of the consul command copies a saved snapshot.
-install_next_to_consul() {
-    local root=$work/$1/root copied_keys
-    cat >"$root/etc/systemd/system/consul.service" <<END
-[Service]
-User=consul
-RuntimeDirectory=consul
-PermissionsStartOnly=true
-ExecStartPre=/usr/bin/touch /run/consul/prepared
-ExecStart=/bin/sleep infinity
-[Install]
-WantedBy=multi-user.target
-END
-    cat >"$root/etc/systemd/system/nomad.service" <<END
-[Unit]
-Wants=consul.service
-Requires=consul.service
-After=consul.service
-[Service]
-ExecStart=/bin/sleep infinity
-[Install]
-WantedBy=multi-user.target
-END
-    copied_keys=$(grep -o '| Its .*' "$migration_page" | grep -oE '`\w+`' | tr -d '`' | paste -sd '|')
-    {
-        sed -n '/^```ini/,/^```$/{/```/!p}' "$migration_page"
-        grep -E "^($copied_keys)=" "$root/etc/systemd/system/consul.service"
-    } >"$root/root/override.conf"
-    on_host "$1" '
-        printf "#!/bin/sh\n[ x\$2 != xsave ] || cp /root/plain.snap \$3\n" >/usr/bin/consul; chmod +x /usr/bin/consul
-        systemctl daemon-reload; systemctl enable --now consul nomad
-        find /etc/consul.d -printf "%p %m %u:%g %s\n" >before
-        apt install ./registry-agent_*.deb
-        find /etc/consul.d -printf "%p %m %u:%g %s\n" | diff before -
-        install -D -m 644 override.conf /etc/systemd/system/registry.service.d/override.conf
-        systemctl list-dependencies --reverse consul | grep nomad.service
-        sed -Ei "/^(Wants|Requires)=/s/consul.service//; s/^After=.*/& registry.service/" /etc/systemd/system/nomad.service
-        systemctl daemon-reload' >"$work/last" 2>&1 || die "$1: $(cat "$work/last")"
-}
-
-# Starts the host $1 with the address $2 and the files of a Consul client agent whose data_dir is $3. As in HashiCorp's
-# deployment guide, the configuration does not mention "server". None of its paths works under the unchanged unit.
-boot_consul_client() {
-    boot "$1" "$2"
-    on_host "$1" "useradd --system --shell /bin/false consul; install -d -o consul -g consul $3
-        install -D /usr/bin/test /home/billing/test
-        install -D -m 640 -g consul /dev/null /etc/consul.d/consul.hcl; touch /etc/consul.d/consul.env"
-    cat >"$work/$1/root/etc/consul.d/consul.hcl" <<END
-datacenter = "dc1"
-data_dir   = "$3"
-pid_file   = "/run/consul/consul.pid"
-encrypt    = "$consul_key"
-retry_join = ["10.0.0.13"]
-performance {
-  raft_multiplier = 1
-}
-enable_local_script_checks = true
-service {
-  name = "billing"
-  check {
-    args     = ["/home/billing/test", "-e", "/run/consul/prepared"]
-    interval = "1s"
-  }
-}
-END
-    install_next_to_consul "$1"
-}
-
-# Waits until the client agent on the host $1 works under the unit $2. Nomad must be running, and the unit $3 must not.
-await_migrated_client() {
-    within 60 "$1" "set -x; unit=$2 other=$3"'
-        test "$(systemctl is-active $unit nomad $other | xargs)" = "active active inactive"
-        pid=$(systemctl show -p MainPID --value $unit)
-        test "$(cat /run/consul/consul.pid)" = "$pid"
-        test "$(ps -o user= -p "$pid")" = consul
-        curl -sSf localhost:8500/v1/agent/health/service/name/billing
-        curl -sSf "localhost:8500/v1/health/service/billing?passing" | jq -r ".[].Node.Node" | grep -x "$HOSTNAME"'
-    within 60 migration "registry members | grep -E '^$1 .* alive +client '"
-}
-
-# Runs the shell blocks in the lines $2 of the migration guide on the host $1. $2 is an address range of sed.
-follow_migration() {
-    local line block='' inside='' count=0
-    while IFS= read -r line; do
-        case $inside$line in
-            '```sh') inside=yes block= ;;
-            'yes```')
-                on_host "$1" "$block" >"$work/last" 2>&1 || die "$1: $block$(cat "$work/last")"
-                inside='' count=$((count + 1))
-                ;;
-            *) block+=$line$'\n' ;;
-        esac
-    done < <(sed -n "$2p" "$migration_page")
-    ((count)) || die "the migration guide has no commands in $2"
-}
-
-# Runs each command of the migration guide on a server with data from a real Consul, and switches two client agents.
-part_migration() {
-    local data=consul-data/src/test/resources/consul name
-    boot migration 10.0.0.13
-    cp "$data/plain.snap" "$data/plain-data-dir.tar.gz" "$work/migration/root/root"
-    on_host migration '
-        useradd --system --shell /bin/false consul
-        tar -xzf plain-data-dir.tar.gz; mv plain /opt/consul; chmod 700 /opt/consul; mkdir /etc/consul.d
-        echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1 node_name = \"n1\" encrypt = \"'$consul_key'\"" >/etc/consul.d/consul.hcl
-        chown -R consul:consul /opt/consul /etc/consul.d; chmod 640 /etc/consul.d/consul.hcl'
-    install_next_to_consul migration
-    boot_consul_client client1 10.0.0.14 /usr/local/consul
-    boot_consul_client client2 10.0.0.15 /home/consul
-
-    follow_migration migration '1,/^## Migrate federated/'
-    on_host migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
-    on_host migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul would start again at the next boot"
-    for name in client1 client2; do
-        follow_migration "$name" '/^## 4\./,/^## 5\./'
-        await_migrated_client "$name" registry consul
-    done
-
-    say 'client1: Nomad does not start Consul after a reboot'
-    power_off client1
-    boot client1 10.0.0.14
-    await_migrated_client client1 registry consul
-
-    say 'client2: the unit of registry-as-consul works with the same drop-in'
-    on_host client2 'rm /usr/bin/consul /etc/systemd/system/consul.service
-        apt install ./registry-as-consul_*.deb
-        install -D -m 644 override.conf /etc/systemd/system/consul.service.d/override.conf
-        systemctl disable --now registry; systemctl enable --now consul' >"$work/last" 2>&1 || die "client2: $(cat "$work/last")"
-    await_migrated_client client2 consul registry
-
-    follow_migration migration '/^## Migrate federated/,$'
-    say 'migration: ok'
-}
+. dev/test/migration/part.sh
 
 parts=("$@")
 ((${#parts[@]})) || parts=(one consul legacy cluster haproxy upgrade alerts rpm migration)

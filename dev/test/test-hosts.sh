@@ -83,6 +83,8 @@ boot() {
             bash -c "$init" init "$work/$name/root" "$name" "$address"
     ) >"$work/$name/console" 2>&1 &
     parent=$!
+    # The shell would otherwise report each host that is powered off.
+    disown
     until pids[$name]=$(pgrep -P "$parent"); do sleep 0.05; done
     ip link add "to-$name" type veth peer name eth0 netns "${pids[$name]}"
     ip link set "to-$name" master switch up
@@ -100,7 +102,7 @@ power_off() {
 # The script runs with "set -e", which ignores a failure before "&&" or after "!" except in the last command.
 on_host() {
     nsenter --target "${pids[$1]}" --mount --pid --cgroup --uts --ipc --net --root --wd \
-        env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
+        env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
         bash -c "set -e; cd; [ ! -e .exports ] || . ./.exports; $2" </dev/null
 }
 

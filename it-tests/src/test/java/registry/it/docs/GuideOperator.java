@@ -52,7 +52,6 @@ final class GuideOperator {
 
     private final Consumer<ProcessHandle> inspector;
     private final Map<String, String> placeholders = new HashMap<>();
-    private final Map<String, Path> programs = new HashMap<>();
     private final Map<Node, String> startedUnits = new HashMap<>();
     private Consumer<Node> restartWeb = node -> fail("%s has no unit web", node);
     private String token = "";
@@ -81,6 +80,11 @@ final class GuideOperator {
             assertThat(matches).as("blocks that contain \"%s\"", fragment).hasSize(1);
             used.add(matches.getFirst());
             return matches.getFirst();
+        }
+
+        /** Exempts the blocks that contain {@code fragments} from being run. */
+        void skip(String... fragments) {
+            List.of(fragments).forEach(this::block);
         }
 
         /** Runs the block that contains {@code fragment}, and returns its output. */
@@ -137,11 +141,6 @@ final class GuideOperator {
         placeholders.put(placeholder, value.toString());
     }
 
-    /** Sets the program with which a systemd unit runs a node's agent. */
-    void installUnit(String unit, Path program) {
-        programs.put(unit, program);
-    }
-
     /** Sets the effect of {@code systemctl restart web}. */
     void onRestartWeb(Consumer<Node> action) {
         restartWeb = action;
@@ -171,7 +170,7 @@ final class GuideOperator {
         }
         switch (arguments.substring(0, lastSpace)) {
             case "start", "enable --now" -> start(node, unit);
-            case "stop", "disable --now" -> stopIf(isActive, node);
+            case "stop" -> stopIf(isActive, node);
             case "restart" -> {
                 stopIf(isActive, node);
                 start(node, unit);
@@ -187,8 +186,8 @@ final class GuideOperator {
     }
 
     private void start(Node node, String unit) {
-        if (programs.containsKey(unit)) {
-            node.agent().command(programs.get(unit));
+        if (unit.equals("consul")) {
+            node.agent().command(node.agent().directory().resolve("usr/local/bin/consul"));
         }
         startedUnits.put(node, unit);
         node.spawn();

@@ -33,6 +33,9 @@ import registry.it.NodeLogs;
 /**
  * Follows the migration guide with a real Consul: migrates, rolls back and migrates again. Between
  * these steps, it replaces a key, a token and each node's service with a new generation.
+ *
+ * <p>The nodes have Consul from a download. {@code make packages-test} runs the commands that need
+ * packages or systemd.
  */
 @ExtendWith(NodeLogs.class)
 @Execution(ExecutionMode.CONCURRENT)
@@ -40,7 +43,6 @@ final class MigrationGuideIT {
     private static final String GUIDE = "migrate-from-consul.md";
     private static final String CHECK = "1. Check the configuration and data";
     private static final String SERVERS = "3. Switch the servers";
-    private static final String CLIENTS = "4. Switch the client agents";
     private static final String VERIFY = "5. Verify the migration";
     private static final String WAN = "Migrate federated datacenters";
     private static final String NO_SNAPSHOT = "Migrate without a snapshot";
@@ -58,7 +60,18 @@ final class MigrationGuideIT {
     @Test
     void everyProcedureHasATest() throws IOException {
         assertThat(GuideOperator.blocksByHeading(GUIDE))
-                .containsOnlyKeys(CHECK, SERVERS, CLIENTS, VERIFY, WAN, NO_SNAPSHOT, ROLL_BACK);
+                .containsOnlyKeys(
+                        CHECK,
+                        SERVERS,
+                        VERIFY,
+                        WAN,
+                        NO_SNAPSHOT,
+                        ROLL_BACK,
+                        // These need packages or systemd.
+                        "2. Prepare each node",
+                        "List the dependent units",
+                        "Keep a copy of HashiCorp's package",
+                        "Keep using configuration management");
     }
 
     @Test
@@ -80,10 +93,11 @@ final class MigrationGuideIT {
         changeData();
         Map<String, Object> acl = GuideSite.aclWithDefaultToken(server);
         try (var servers = operator.follow(GUIDE, SERVERS)) {
+            servers.skip("apt install", "DEPENDENT_UNITS");
             servers.run(server, "snapshot save");
             for (Node node : cluster.nodes()) {
                 node.agent().reconfigure("acl", acl);
-                servers.run(node, "systemctl");
+                servers.run(node, "ln -s");
             }
             GuideSite.awaitLeader(server);
             servers.run(server, "acl bootstrap");
@@ -238,6 +252,7 @@ final class MigrationGuideIT {
         }
         changeData();
         migrate();
+        assertRecoveryMovesNoLiveDatabase();
         changeKeyAndToken();
         rollBack();
         changeData();
@@ -273,8 +288,7 @@ final class MigrationGuideIT {
                 Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
         assumeTrue(found.exit() == 0, "Consul binary is not available: " + found.err());
         Path consul = Path.of(found.out().strip());
-        operator.installUnit("consul", consul);
-        operator.installUnit("registry", Launcher.registry());
+        operator.fillIn("/usr/bin/registry", Launcher.registry());
         operator.useToken(TOKEN);
         Map<String, String> agentTokens = Map.of("master", TOKEN, "agent", TOKEN);
         cluster =
@@ -320,50 +334,74 @@ final class MigrationGuideIT {
 
     private void migrate() throws Exception {
         try (var check = operator.follow(GUIDE, CHECK)) {
+            check.skip("apt install");
             for (Node node : cluster.nodes()) {
                 assertThat(check.run(node, "validate")).doesNotContain("be imported");
             }
             check.run(server, "snapshot inspect");
         }
         switchServers(cluster.servers());
-        try (var clients = operator.follow(GUIDE, CLIENTS)) {
-            for (Node node : cluster.clients()) {
-                clients.run(node, "systemctl");
+        for (Node node : cluster.clients()) {
+            // A repetition must not overwrite the executable that the rollback needs.
+            for (int i = 0; i < 2; i++) {
+                operator.follow(GUIDE, SERVERS).run(node, "ln -s");
+                node.agent().awaitReady();
             }
         }
         assertCurrentData();
         try (var verify = operator.follow(GUIDE, VERIFY)) {
-            assertThat(verify.run(server, "registry members")).contains("c1", "generation");
+            eventually()
+                    .untilAsserted(() ->
+                            assertThat(verify.run(server, "registry members"))
+                                    .contains("c1", "generation"));
         }
     }
 
     private void switchServers(List<Node> nodes) throws Exception {
         try (var servers = operator.follow(GUIDE, SERVERS)) {
+            servers.skip("apt install", "DEPENDENT_UNITS");
             servers.run(nodes.getFirst(), "snapshot save");
             for (Node node : nodes) {
-                servers.run(node, "systemctl");
+                servers.run(node, "ln -s");
             }
             nodes.forEach(node -> node.agent().awaitReady());
             // These servers already accept the operator's token.
-            servers.block("acl bootstrap");
+            servers.skip("acl bootstrap");
             if (nodes.size() == 1) {
                 // The guide makes the restore optional for a single server.
-                servers.block("snapshot restore");
+                servers.skip("snapshot restore");
             } else {
                 servers.run(nodes.getFirst(), "snapshot restore");
             }
         }
     }
 
+    /** An operator substitutes the data directory but not the unit, so the agent keeps running. */
+    private void assertRecoveryMovesNoLiveDatabase() throws Exception {
+        List<String> moves =
+                GuideOperator.blocksByHeading("outage-recovery.md").values().stream()
+                        .flatMap(List::stream)
+                        .filter(block -> block.contains("mv "))
+                        .toList();
+        assertThat(moves).isNotEmpty();
+        for (String block : moves) {
+            Launcher.Result result = operator.trySh(server, block.replace("registry leave", ":"));
+            assertThat(server.agent().dataDir().resolve("db")).as(block).isDirectory();
+            assertThat(result.exit()).as(block).isNotZero();
+            assertThat(result.out()).contains(String.valueOf(server.agent().process().pid()));
+        }
+    }
+
     private void rollBack() throws Exception {
         try (var rollBack = operator.follow(GUIDE, ROLL_BACK)) {
+            rollBack.skip("apt install");
             Set<String> migrated = entries(server);
             assertThat(operator.trySh(server, rollBack.block("mktemp")).exit()).isNotZero();
             assertThat(entries(server)).as("files of a running registry").isEqualTo(migrated);
 
             rollBack.run(server, "-format=consul");
             for (Node node : cluster.nodes()) {
-                rollBack.run(node, "enable --now consul");
+                rollBack.run(node, "consul.saved");
             }
             cluster.nodes().forEach(MigrationGuideIT::awaitConsul);
             rollBack.run(server, "consul snapshot restore");

@@ -32,6 +32,7 @@ class RestartServiceTest {
             """;
 
     @TempDir private Path directory;
+    private String activeUnit = "registry";
 
     @BeforeEach
     void copyScript() throws IOException {
@@ -61,13 +62,13 @@ class RestartServiceTest {
                 "systemctl",
                 """
                 case "$*" in
-                    'is-active --quiet registry.service') ;;
+                    'is-active --quiet %s.service') ;;
                     is-active*) exit 3 ;;
                     show*) echo '%s' ;;
                     *) echo "$@" ;;
                 esac
                 """
-                        .formatted(status));
+                        .formatted(activeUnit, status));
         writeStub("deb-systemd-invoke", "exec systemctl \"$@\"\n");
         writeStub("registry", registry);
         String path = directory + ":" + System.getenv("PATH");
@@ -104,6 +105,15 @@ class RestartServiceTest {
                 .contains("the old version is still running")
                 .contains("systemctl restart registry")
                 .doesNotContain("restart registry.service");
+    }
+
+    @Test
+    void restartsConsulUnitOnlyIfItRunsRegistry() throws Exception {
+        activeUnit = "consul";
+        writeStub("runs-registry", "exit 1");
+        assertThat(run("", prints(STATE.formatted(1))).all()).isEmpty();
+        writeStub("runs-registry", "[ $1 = consul ]");
+        assertThat(run("", prints(STATE.formatted(1))).all()).isEqualTo("restart consul.service\n");
     }
 
     @Test

@@ -1,0 +1,250 @@
+# shellcheck shell=bash
+# The part "migration" of dev/test/packages-test.sh, which sources this file. It follows the migration guide on a site
+# with a real Consul. provision.sh describes the hosts.
+# shellcheck disable=SC2154 # The test script sets $leader and $work.
+
+migration_page=docs/guides/migrate-from-consul.md
+first=download-s1
+servers=(download-s1 package-s2 package-s3)
+clients=(download-c1 package-c2)
+nodes=("${servers[@]}" "${clients[@]}")
+declare -A addresses=([download-s1]=10.0.0.21 [package-s2]=10.0.0.22 [package-s3]=10.0.0.23
+    [download-c1]=10.0.0.24 [package-c2]=10.0.0.25 [download-c3]=10.0.0.26)
+declare -i generation=0
+
+# Runs the script $2 on the host $1, and exits if it fails. Its output is then in $work/last.
+must() {
+    on_host "$1" "$2" >"$work/last" 2>&1 || die "$1: $2"$'\n'"$(tail -n 20 "$work/last")"
+}
+
+# Runs the script $1 on all nodes.
+everywhere() {
+    local name
+    for name in "${nodes[@]}"; do must "$name" "$1"; done
+}
+
+# Prints the guide's first shell block that contains $1, and records its line number.
+block() {
+    awk -v wanted="$1" -v used="$work/used" '
+        /^```sh/ { line = NR; text = ""; next }
+        /^```$/ && index(text, wanted) { printf "%s", text; print line >>used; found = 1; exit }
+        { text = text $0 "\n" }
+        END { if (!found) print "echo the guide has no such block; false" }' "$migration_page"
+}
+
+boot_node() {
+    local root=$work/$1/root
+    boot "$1" "${addresses[$1]}"
+    cp dev/test/migration/provision.sh "$root/root"
+    cat /proc/sys/kernel/random/uuid >"$root/root/node-token"
+    echo 'deb [trusted=yes] file:/srv ./' >"$root/etc/apt/sources.list"
+    cp "$work"/repository/* "$root/srv"
+    cp "$CONSUL" "$root/root/consul"
+    must "$1" 'apt update'
+}
+
+# Creates the least privileged token of the node $1, and gives its shell the management token.
+create_node_token() {
+    echo "export CONSUL_HTTP_TOKEN=$management_token" >"$work/$1/root/root/.exports"
+    must $first "consul acl policy create -name $1 -rules 'node \"$1\" { policy = \"write\" }
+            service \"billing\" { policy = \"write\" } key \"generation\" { policy = \"read\" }'
+        consul acl token create -policy-name $1 -secret $(<"$work/$1/root/root/node-token")"
+}
+
+start_consul_site() {
+    local name
+    dev/test/migration/consul-package.sh "$work/repository" 1.0 "$CONSUL"
+    # A rollback must not install the newest version.
+    dev/test/migration/consul-package.sh "$work/repository" 2.0 /bin/false
+    for name in "${nodes[@]}"; do boot_node "$name"; done
+    # Like Ansible's role, the site starts with its unit in the directory of the packages.
+    for name in "${servers[@]}"; do must "$name" 'UNIT_DIR=/usr/lib/systemd/system ./provision.sh install'; done
+    within 90 $first 'curl -sf -X PUT localhost:8500/v1/acl/bootstrap'
+    management_token=$(jq -r .SecretID "$work/last")
+    for name in "${nodes[@]}"; do create_node_token "$name"; done
+    for name in "${clients[@]}"; do must "$name" './provision.sh install'; done
+    must $first 'consul kv put generation 0
+        consul acl policy create -name upgrade -rules "operator = \"read\""
+        consul acl token create -policy-name upgrade'
+    upgrade_token=$(awk '/^SecretID/ { print $2 }' "$work/last")
+}
+
+# Checks that all nodes run the program $1 (consul or java) and serve the newest data after the step $2. Then writes
+# newer data.
+expect() {
+    local name
+    for name in "${nodes[@]}"; do
+        must "$name" 'rm -f /home/billing/checked'
+    done
+    for name in "${nodes[@]}"; do
+        within 120 "$name" "program=$1 generation=$generation count=${#nodes[@]}"'; set -x
+            test "$(basename "$(readlink "/proc/$(pgrep -ox -u consul consul)/exe")")" = $program
+            test "$(systemctl is-active consul requires bindsto partof registry | xargs)" = "active active active active inactive"
+            systemctl is-enabled consul
+            test -e /home/billing/checked
+            key=localhost:8500/v1/kv/generation?raw
+            test "$(curl -s -H "X-Consul-Token: $(<node-token)" $key)" = $generation
+            test "$(curl -s -o /dev/null -w "%{http_code}" $key)" = 403
+            test "$(curl -s -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" localhost:8500/v1/health/service/billing?passing | jq length)" = $count'
+    done
+    must package-s3 'systemctl show -p Description consul | grep Site'
+    # The command fails if any agent reports a warning.
+    [[ $1 == consul ]] || within 120 $first 'registry status'
+    generation+=1
+    within 60 $first "consul kv put generation $generation"
+    say "migration: $2: ok"
+}
+
+# Runs the script $1 on all nodes, and checks that Consul's process, unit, user and files stay as they are.
+leaves_consul_alone() {
+    local state='{ systemctl show -p MainPID -p UnitFileState consul; getent passwd consul; id consul
+        stat -c "%n %a %U:%G" /opt/consul /etc/consul.d{,/*}; cat /etc/consul.d/*; }'
+    everywhere "$state >before; $1; $state | diff before -"
+}
+
+prepare_nodes() {
+    local name lines
+    everywhere "$(block 'validate -from-consul')"
+    everywhere "$(block 'cp -aH')"
+    must $first "$(block 'save before.snap')"
+    # The second column of the guide's table has the lines that a unit may need.
+    lines=$(sed -nE '/^### Check the unit/,/^###/s/^\|[^|]*\| `([^`]*)`.*/\1/p' "$migration_page")
+    for name in download-c1 package-s3; do
+        must "$name" "printf '[Service]\n%s\n' '$lines' >override.conf
+            install -D -m 644 -t /etc/systemd/system/consul.service.d override.conf; systemctl daemon-reload"
+    done
+    everywhere "$(block RequiredBy) | cut -d = -f 2 >dependents"
+    for name in package-{s2,s3,c2}; do must "$name" "$(block 'apt download')"; done
+}
+
+# Runs the block $1 on each of the hosts $3... that has a download, and the block $2 on the others.
+replace_executable() {
+    local name
+    for name in "${@:3}"; do
+        if [[ $name == download-* ]]; then must "$name" "$(block "$1")"; else must "$name" "$(block "$2")"; fi
+    done
+}
+
+switch_nodes() {
+    replace_executable 'mv $consul $consul.saved' 'apt install ./registry-as-consul' "$@"
+}
+
+start_dependent_units() {
+    everywhere "$(block DEPENDENT_UNITS | sed 's/DEPENDENT_UNITS/$(<dependents)/')"
+}
+
+switch_site() {
+    must $first "$(block 'save consul.snap')"
+    switch_nodes "${servers[@]}"
+    within 120 $first "$leader"
+    must $first "$(block 'acl bootstrap'; block 'restore consul.snap')"
+    switch_nodes "${clients[@]}"
+    everywhere '! systemctl is-active requires bindsto partof'
+    start_dependent_units
+    within 120 $first "$(block 'registry members')"
+}
+
+reboot_site() {
+    local name
+    for name in "${nodes[@]}"; do power_off "$name"; done
+    for name in "${nodes[@]}"; do boot "$name" "${addresses[$name]}"; done
+}
+
+# A node that is not restarted fails the next "expect", because its executable has been deleted.
+upgrade_site() {
+    local name files
+    for name in "${servers[@]}"; do
+        must "$name" "echo $upgrade_token >registry-token; sed -i 's/^#CONSUL_HTTP_TOKEN_FILE/CONSUL_HTTP_TOKEN_FILE/' /etc/default/registry"
+    done
+    for name in "${nodes[@]}"; do
+        files=./registry-agent_new.deb
+        [[ $name == download-* ]] || files+=' ./registry-as-consul_new.deb'
+        cp "$work"/*_new.deb "$work/$name/root/srv"
+        must "$name" "unset CONSUL_HTTP_TOKEN; cd /srv; apt install $files
+            for name in agent as-consul; do cp registry-\${name}_new.deb ~/registry-\${name}_*.deb; done"
+        within 120 "$name" "$leader"
+    done
+}
+
+# A forgotten step replaces the link on one host, and writes through the link on another.
+overwrite_and_repair_executables() {
+    must $first 'install consul /usr/local/bin/consul'
+    must download-c1 'cp consul /usr/local/bin/consul; chown consul /usr/local/bin/consul; chmod 700 /usr/local/bin/consul'
+    within 120 $first 'journalctl -u registry -u consul | grep "has been replaced"'
+    within 120 package-s2 'registry status >status || cat status
+        test "$(grep -c "/usr/local/bin/consul has been replaced" status)" = 2; ! grep disable status'
+    must download-c1 "$(block 'apt reinstall')"
+    must download-c1 'test "$(stat -Lc "%a %U" /usr/local/bin/consul)" = "755 root"'
+    must $first "$(block 'ln -sf /usr/bin/registry /usr/local')"
+    must $first 'consul version | grep ^registry'
+    # Repeating the switch keeps the saved executable.
+    must $first 'ls -i /usr/local/bin/consul.saved >before'
+    switch_nodes $first
+    must $first 'ls -i /usr/local/bin/consul.saved | diff before -'
+    start_dependent_units
+}
+
+roll_back_site() {
+    local move_aside name
+    move_aside=$(block mktemp)
+    for name in "${nodes[@]}"; do
+        ! on_host "$name" "$move_aside" >"$work/last" 2>&1 || die "$name: the rollback moved a live database"
+    done
+    must $first "$(block -format=consul)"
+    replace_executable 'mv $consul.saved $consul' 'apt install /var/backups' "${nodes[@]}"
+    within 120 $first "$leader && consul acl token read -self"
+    must $first "$(block 'restore back.snap')"
+    start_dependent_units
+    within 60 $first "$(block 'consul catalog services')"
+    everywhere "$move_aside"
+}
+
+add_new_host() {
+    boot_node download-c3
+    create_node_token download-c3
+    must download-c3 "$(block '|| ln -s ')"
+    must download-c3 ./provision.sh
+    nodes+=(download-c3)
+}
+
+part_migration() {
+    local name
+    for name in "${!pids[@]}"; do power_off "$name"; done
+    next_version registry-agent
+    next_version registry-as-consul
+    start_consul_site
+    expect consul provision
+
+    # The second installation runs the package scripts of an upgrade.
+    leaves_consul_alone "$(block 'apt install ./registry-agent'); dpkg -i registry-agent_*.deb"
+    prepare_nodes
+    must package-s3 "$(block reenable)"
+    switch_site
+    expect java switch
+    everywhere ./provision.sh
+    expect java 'provision again'
+    reboot_site
+    expect java reboot
+    upgrade_site
+    expect java upgrade
+    overwrite_and_repair_executables
+    expect java repair
+
+    roll_back_site
+    expect consul 'roll back'
+    leaves_consul_alone 'dpkg --purge registry-as-consul registry-agent; apt install ./registry-agent_*.deb'
+    reboot_site
+    expect consul 'reboot after the rollback'
+    prepare_nodes
+    switch_site
+    expect java 'switch again'
+    add_new_host
+    expect java 'new host'
+    must download-c3 'apt remove registry-agent; ! pgrep -u consul'
+
+    # MigrationGuideIT runs these two blocks.
+    { block 'members -wan'; block 'restore /opt/consul'; } >/dev/null
+    grep -n '^```sh' "$migration_page" | cut -d : -f 1 | diff - <(sort -nu "$work/used") \
+        || die "the blocks at these lines of the migration guide were not run"
+    say 'migration: ok'
+}
