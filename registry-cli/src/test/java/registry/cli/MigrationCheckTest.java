@@ -14,7 +14,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import registry.api.json.Json;
 import registry.cli.CommandLine.Result;
 
@@ -60,7 +62,8 @@ class MigrationCheckTest {
                     bootstrap_expect = 3             | ''                          | Rejected  | requires 'server = true'
                     bootstrap_expect = 3             | -server                     | Unchecked | WAN join is one-way
                     retry_join_wan = ["127.0.0.3"]   | -server -bootstrap          | Warnings  | WAN join is one-way
-                    acl_datacenter = "dc0"           | -server -bootstrap          | Rejected  | servers of dc0 in retry_join_wan
+                    encrypt = "i0P+gFTkLPg0h53eNYjydg==" | -server -bootstrap      | Supported | encrypt
+                    acl_datacenter = "dc0" enable_acl_replication = true | -server -bootstrap          | Rejected  | servers of dc0 in retry_join_wan
                     retry_join = ["provider=azure"]  | ''                          | Rejected  | use exec=
                     retry_join = ["provider=gce tag_value=a credentials_file=b"] | '' | Rejected | credentials_file
                     ''                               | -retry-join=exec=false      | Unchecked | exec=false
@@ -131,6 +134,107 @@ class MigrationCheckTest {
 
         assertThat(result.code()).isZero();
         assertThat(result.out().contains("retry_join is not set")).isEqualTo(warns);
+    }
+
+    /** Returns a warning, a configuration that causes it, and overrides that each prevent it. */
+    static Stream<Arguments> settingWarnings() {
+        return Stream.of(
+                warning(
+                        "keyring command in every datacenter",
+                        "server=true retry_join_wan=[`127.0.0.3`] encrypt=`i0P+gFTkLPg0h53eNYjydg==`",
+                        "encrypt=``",
+                        "server=false"),
+                warning(
+                        "loses its locks",
+                        "gossip_lan{probe_interval=`5s` gossip_interval=`9s`}",
+                        "gossip_lan{probe_interval=`1000ms`}",
+                        "gossip_lan{probe_interval=`100ms`}",
+                        "gossip_lan{probe_interval=`soon`}"),
+                warning(
+                        "loses its locks",
+                        "gossip_lan{probe_timeout=`501ms`}",
+                        "gossip_lan{probe_timeout=`500ms`}"),
+                warning(
+                        "loses its locks",
+                        "gossip_lan{suspicion_mult=5}",
+                        "gossip_lan{suspicion_mult=4}"),
+                warning(
+                        "Set tls_server_name",
+                        "enable_agent_tls_for_checks=true server_name=`a`",
+                        "enable_agent_tls_for_checks=false"),
+                warning(
+                        "stores all global tokens",
+                        "server=true retry_join_wan=[`127.0.0.3`] primary_datacenter=`dc0` acl{enabled=true}",
+                        "acl{enable_token_replication=true}",
+                        "enable_acl_replication=true",
+                        "acl{enabled=false}",
+                        "datacenter=`dc0`",
+                        "server=false"),
+                warning(
+                        "regardless of acl.token_ttl",
+                        "acl{enabled=true} acl_down_policy=`deny`",
+                        "acl{down_policy=`extend-cache`}",
+                        "acl{enabled=false}"),
+                warning(
+                        "node, agent and session rules",
+                        "acl{enabled=true} acl_enforce_version_8=false",
+                        "acl_enforce_version_8=true",
+                        "acl{enabled=false}"),
+                warning(
+                        "7 seconds without a leader",
+                        "performance{rpc_hold_timeout=`8s`}",
+                        "performance{rpc_hold_timeout=`7000ms`}"),
+                warning(
+                        "without a drain period",
+                        "server=true performance{leave_drain_time=`6s`}",
+                        "performance{leave_drain_time=`5s`}",
+                        "server=false"),
+                warning(
+                        "new random node ID",
+                        "disable_host_node_id=false",
+                        "disable_host_node_id=true",
+                        "node_id=`88ada96b-d328-722c-275e-3544b50d6acf`"),
+                warning(
+                        "\"service:a\" connects to port 8502 (ports.grpc)",
+                        "ports{grpc=8502} service{name=`a` check{tcp=`[::1]:8502` interval=`1s`}}",
+                        "ports{grpc=-1}",
+                        "ports{grpc=850}",
+                        "ports{grpc=502}"),
+                warning(
+                        "\"a\" connects to port 8503 (ports.grpc_tls)",
+                        "ports{grpc_tls=8503} check{name=`a` grpc=`localhost:8503/b` interval=`1s`}",
+                        "check{name=`a` http=`http://localhost/b:8503` interval=`1s`}"),
+                warning(
+                        "all services of this node out of DNS",
+                        "check{name=`a` ttl=`121s`}",
+                        "check{name=`a` ttl=`2m`}",
+                        "check{name=`a` ttl=`25h` status=`passing`}",
+                        "check{name=`a` ttl=`25h` status=`warning`}"),
+                warning(
+                        "service \"a\" out of DNS",
+                        "service{name=`a` check{ttl=`25h` status=`critical`}}",
+                        "service{name=`a` check{tcp=`localhost:80` interval=`25h`}}"));
+    }
+
+    /** Backticks in the HCL stand for double quotes. */
+    private static Arguments warning(String text, String hcl, String... overrides) {
+        return Arguments.of(
+                text,
+                hcl.replace('`', '"'),
+                Stream.of(overrides).map(override -> override.replace('`', '"')).toList());
+    }
+
+    @ParameterizedTest
+    @MethodSource("settingWarnings")
+    void warnsOnlyIfHostUsesAffectedFeature(String text, String hcl, List<String> overrides)
+            throws IOException {
+        assertThat(check(hcl, "").out())
+                .containsSubsequence("Warnings:", text, "PASSED WITH WARNINGS")
+                .containsOnlyOnce(text);
+        for (String override : overrides) {
+            Files.writeString(directory.resolve("z-override.hcl"), override);
+            assertThat(check(hcl, "").out()).as(override).contains("PASSED").doesNotContain(text);
+        }
     }
 
     @Test

@@ -67,7 +67,7 @@ public final class ConfigLoader {
      * A compatibility report for a Consul configuration.
      *
      * @param supported each key that takes effect, as {@code FILE: KEY}
-     * @param ignored the keys that have no effect and need no attention. They cause no warning.
+     * @param ignored the keys that have no effect, except those that {@code warnings} names
      * @param settings see {@link LoadedConfig#settings}
      * @param config the configuration, or null if one of the rejections prevents loading it
      */

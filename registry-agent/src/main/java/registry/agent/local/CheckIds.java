@@ -3,6 +3,7 @@ package registry.agent.local;
 import java.util.ArrayList;
 import java.util.List;
 import registry.agent.check.CheckDefinition;
+import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
@@ -11,8 +12,16 @@ import registry.api.HealthCheck;
  * Helpers that assign check IDs and names. A definition that omits them gets the same defaults as
  * in Consul 1.9.8.
  */
-final class CheckIds {
+public final class CheckIds {
     private CheckIds() {}
+
+    /** Returns the embedded and then the standalone checks, with their IDs and names filled in. */
+    public static List<CheckDefinition> ofFiles(Definitions files) {
+        List<CheckDefinition> all = new ArrayList<>();
+        files.services().forEach(service -> all.addAll(ofService(service)));
+        files.checks().forEach(check -> all.add(withDefaults(check)));
+        return all;
+    }
 
     /**
      * Returns the checks of a service, with the service ID set and with defaults for missing check

@@ -1,7 +1,6 @@
 package registry.agent.local;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -218,11 +217,8 @@ record DefinitionLoader(
 
     /** Returns the embedded and standalone checks. The last definition of a check counts. */
     private static Collection<CheckDefinition> distinctChecks(Definitions files) {
-        List<CheckDefinition> all = new ArrayList<>();
-        files.services().forEach(service -> all.addAll(CheckIds.ofService(service)));
-        files.checks().forEach(check -> all.add(CheckIds.withDefaults(check)));
         Map<List<String>, CheckDefinition> checks = new LinkedHashMap<>();
-        for (CheckDefinition check : all) {
+        for (CheckDefinition check : CheckIds.ofFiles(files)) {
             checks.put(
                     List.of(LocalTables.group(check.serviceId()), LocalTables.group(check.id())),
                     check);

@@ -55,6 +55,7 @@ public final class MigrationCheck {
             checkDataDir();
         }
         new TlsCheck(config, warnings, rejected).run();
+        new SettingsCheck(config, settings, warnings).run();
         checkClusterFormation(config);
         config.gossip().autoJoin().forEach(entry -> checkAutoJoin("retry_join", entry, rejected));
         // A site may list a datacenter that has no servers yet.
@@ -152,6 +153,12 @@ public final class MigrationCheck {
             warnings.add("A " + oneWayRule);
         } else {
             unchecked.add("Whether there are other datacenters: a " + oneWayRule);
+        }
+        if (joinsWan && !settings.path("encrypt").asText().isEmpty()) {
+            warnings.add(
+                    "A rotation of the gossip key changes only one datacenter. The others keep the "
+                            + "old key and can become unreachable. Repeat each keyring command in "
+                            + "every datacenter before you run the next");
         }
     }
 }
