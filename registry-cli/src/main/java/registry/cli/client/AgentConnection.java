@@ -51,7 +51,7 @@ public final class AgentConnection implements AutoCloseable {
     private static final String FILTERED_WARNING = "Results may be filtered by ACLs";
     private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
 
-    private static final Duration SUMMARY_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration HINT_TIMEOUT = Duration.ofSeconds(5);
     private static final String CONNECT_FAILED = "Error connecting to Consul agent";
     private static final String CONNECTION_REFUSED_HINT =
             "\nCheck that the agent is running, or set its address with -http-addr.";
@@ -321,15 +321,20 @@ public final class AgentConnection implements AutoCloseable {
 
     /** Returns the health summary, or empty if it is unavailable. */
     private Optional<HealthSummary> summary() {
+        return getForHint("/v1/health/summary", HealthSummary.class);
+    }
+
+    /** Reads data that only adds a hint to the output. Returns empty on any failure or timeout. */
+    public <T> Optional<T> getForHint(String path, Class<T> type) {
         try {
-            Response response = client().get("/v1/health/summary", SUMMARY_TIMEOUT);
+            Response response = client().get(path, HINT_TIMEOUT);
             if (response.isOk()) {
-                return Optional.of(Json.read(response.body(), HealthSummary.class));
+                return Optional.of(Json.read(response.body(), type));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException | UncheckedIOException e) {
-            // Ignore the error, because the summary is used only to add hints to other messages.
+            // The command works without the hint.
         }
         return Optional.empty();
     }

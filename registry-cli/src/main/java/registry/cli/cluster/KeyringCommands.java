@@ -3,6 +3,7 @@ package registry.cli.cluster;
 import static registry.cli.client.AgentConnection.decode;
 
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -70,8 +71,25 @@ public final class KeyringCommands {
             Change change = changes.getFirst();
             terminal.println("==> " + change.notice());
             byte[] key = Json.write(Map.of("Key", flags.get(change.flag())));
+            // Look them up first, because the change can make them unreachable.
+            List<String> unchanged =
+                    change.flag().equals("install") ? List.of() : otherDatacenters(agent);
             agent.call("error", change.method(), PATH, urlQuery, key);
+            if (!unchanged.isEmpty()) {
+                terminal.printError(
+                        ("Warning: The keys of other datacenters are unchanged: %s. If they share "
+                                        + "this datacenter's key, run each step of the rotation there too.")
+                                .formatted(String.join(", ", unchanged)));
+            }
         }
+    }
+
+    private static List<String> otherDatacenters(AgentConnection agent) {
+        // The agent lists its own datacenter first.
+        return agent.getForHint("/v1/catalog/datacenters", String[].class).stream()
+                .flatMap(Arrays::stream)
+                .skip(1)
+                .toList();
     }
 
     private static void list(
