@@ -189,7 +189,8 @@ class GossipMembershipTest {
                 try (var membership = TestNode.prepare(duplicate)) {
                     assertThatThrownBy(membership::open)
                             .isInstanceOf(IOException.class)
-                            .hasMessageContaining(conflict);
+                            .hasMessageContaining(conflict)
+                            .hasMessageContaining("deleting the node-id file has no effect");
                 }
             });
             assertThat(statusOf(n1, "n2")).isEqualTo(Member.ALIVE);

@@ -209,7 +209,8 @@ public record MemberRecord(
         return ("node name or node ID is already in use by live member \"%s\" (node ID "
                         + "%s) at %s:%d; give this agent a unique -node and -node-id, or stop "
                         + "the other agent. If the data directory was copied from another host "
-                        + "or a machine image, empty the copy")
+                        + "or a machine image, empty it on the host that has the copy; "
+                        + "deleting the node-id file has no effect")
                 .formatted(name, id, address, port);
     }
 
