@@ -70,6 +70,7 @@ final class HaproxyAccessIT {
                     .contains(
                             "'%s' lacks permission 'session:write' on \"%s\""
                                     .formatted(ACCESSOR_ID, NODE),
+                            "set token in the configuration file",
                             "-append-templated-policy=builtin/registry-haproxy -var=name:NODE");
             var template =
                     Map.of(

@@ -50,8 +50,8 @@ public final class ReportPublisher implements AutoCloseable {
     private static final int MAX_ERROR_LENGTH = 500;
 
     private static final String PERMISSION_HINT =
-            " hint=\"routing is not affected; add the agent's node to the token: registry "
-                    + "acl token update -id ACCESSOR_ID "
+            " hint=\"set token in the configuration file, or add the agent's node to the token: "
+                    + "registry acl token update -id ACCESSOR_ID "
                     + "-append-templated-policy=builtin/registry-haproxy -var=name:NODE\"";
 
     private static final int MAX_SERVICES = 500;
