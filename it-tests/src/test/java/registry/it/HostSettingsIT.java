@@ -70,6 +70,7 @@ final class HostSettingsIT {
                 assertThat(checks(sandbox, ".moved.Status")).isEqualTo("passing");
                 assertThat(checks(sandbox, ".old.Status")).isEqualTo("passing");
             });
+            await().untilAsserted(() -> assertThat(log).content().contains("data_dir=none"));
 
             sandbox.sh("echo 127.0.0.9 moved.test >/etc/hosts");
             // This timeout is shorter than the JVM's default DNS cache TTL of 30 seconds, so the

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.SortedMap;
@@ -303,7 +304,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         log.info(
                 "agent started: node={} data_dir={}",
                 config.node().name(),
-                config.node().dataDir());
+                Objects.toString(config.node().dataDir(), "none"));
         log.info("Consul agent running!"); // Testcontainers modules wait for this line.
         if (config.ui().enabled() && api != null) {
             log.info("web UI available: url={}/ui/", api.address());
