@@ -48,7 +48,7 @@ final class WatchIT {
     @CsvSource({
         "-type=services, consul",
         "-type=nodes, n1",
-        "-type=service -service=consul, ServerPort",
+        "-type=service -service=consul, \"Service\": \"consul\"",
         "-type=checks -state=any, serfHealth"
     })
     void printsFirstResultWithoutHandler(String arguments, String expected) throws Exception {
@@ -56,9 +56,7 @@ final class WatchIT {
         Launcher.Result result = agent.cli(args);
         assertThat(result.exit()).as(result.all()).isZero();
         assertThat(JSON.readTree(result.out()).isEmpty()).isFalse();
-        if (!expected.equals("ServerPort")) {
-            assertThat(result.out()).contains(expected);
-        }
+        assertThat(result.out()).contains(expected);
         assertThat(result.out()).as("indented by four spaces").contains("\n    ").endsWith("\n");
     }
 
