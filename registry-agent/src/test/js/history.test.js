@@ -159,9 +159,19 @@ test('groupChanges groups a flapping check, and a recovery with the state that i
     const groups = groupedTimes(
         stateChange(5, 'down', 'healthy'),
         change(4, 'http', 'critical', 'passing'),
-        stateChange(3, 'degraded', 'down'),
+        stateChange(3, 'healthy', 'down'),
         change(2, 'http', 'passing', 'critical'),
-        stateChange(1, 'healthy', 'degraded'),
+        stateChange(1, 'degraded', 'healthy'),
+        stateChange(0, '', 'degraded'),
     );
-    assert.deepEqual(groups, [[5, 3], [4, 2], [1]]);
+    assert.deepEqual(groups, [[5, 3], [4, 2], [1, 0]]);
+});
+
+test('groupChanges does not pair a recovery with the last state of a longer incident', () => {
+    const groups = groupedTimes(
+        stateChange(46, 'degraded', 'healthy'),
+        stateChange(41, 'down', 'degraded'),
+        stateChange(0, 'healthy', 'down'),
+    );
+    assert.deepEqual(groups, [[46], [41], [0]]);
 });

@@ -105,13 +105,15 @@ function routineChanges(changes) {
     return routine;
 }
 
-/** Returns whether a group is a service's recovery, and `change` the state that it ended. */
+/** Returns whether a group is a service's recovery, and `change` the start of the incident. */
 const isRecoveryFrom = ({changes: [latest, ...others]}, change) => others.length === 0
-    && latest.ServiceName === change.ServiceName && latest.To === 'healthy' && change.To !== '';
+    && latest.ServiceName === change.ServiceName && latest.To === 'healthy' && change.To !== ''
+    && (!change.From || change.From === 'healthy');
 
 /**
  * Groups consecutive routine changes, consecutive changes of the same check, and each recovery of a
- * service with the state that it ended. Changes of service states do not interrupt other groups.
+ * service with its incident, if that had only one state. Changes of service states do not
+ * interrupt other groups.
  *
  * @returns {{routine: boolean, changes: object[]}[]}
  */
