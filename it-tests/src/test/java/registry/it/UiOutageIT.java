@@ -100,6 +100,26 @@ final class UiOutageIT {
         }
     }
 
+    @Test
+    void overviewDistinguishesUnreachableAgentFromMissingLeader() throws Exception {
+        Browser.assumeInstalled();
+        Path config = Files.writeString(dir.resolve("agent.hcl"), "ui_config { enabled = true }");
+        try (TestCluster cluster = TestCluster.of(1, "-clients=1", "-config=" + config).start();
+                var browser = new Browser(profile)) {
+            String failureTolerance = ".total:last-child";
+            Agent client = cluster.agent("c1");
+            browser.open(client.http() + "/ui/");
+            browser.awaitText(failureTolerance, "No server can fail");
+
+            client.kill();
+            browser.awaitText(failureTolerance, "Health unknown");
+
+            cluster.agent("s1").kill();
+            client.start();
+            browser.awaitText(failureTolerance, "No leader");
+        }
+    }
+
     /** Waits until the outage is too long to be an ordinary election. */
     private static void awaitMinimumOutage() {
         Instant end = Instant.now().plusSeconds(5);

@@ -237,14 +237,14 @@ function withLastKnownState(next, previous) {
     const lastProblems = previous?.Problems.filter(problem => problem.Subject !== 'servers') ?? [];
     const Problems = [...next.Problems, ...lastProblems];
     const {ServiceStates, ServerStates} = previous ?? {};
-    return {...previous, ...next, Problems, ServiceStates, ServerStates};
+    return {...previous, disconnected: false, ...next, Problems, ServiceStates, ServerStates};
 }
 
 function summaryOfError(error) {
     const Message = messageOf(error);
     return error.status === 403
         ? {State: 'unknown', Message, Leader: true, Complete: false, Problems: []}
-        : {State: 'down', Message, Leader: false, Problems: []};
+        : {State: 'down', Message, Leader: false, Problems: [], disconnected: !error.status};
 }
 
 async function fetchResult(path, signal) {

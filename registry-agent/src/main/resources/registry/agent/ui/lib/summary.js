@@ -56,8 +56,8 @@ export const serverState = node => serverStates().find(server => server.Name ===
 
 /** Returns the status of the servers as a group, and its description. */
 export function serversHealth() {
-    const {Leader, Totals} = healthSummary() ?? {};
-    if (!Totals) {
+    const {Leader, Totals, disconnected} = healthSummary() ?? {};
+    if (!Totals || disconnected) {
         return {status: 'unknown', detail: 'Unknown'};
     }
     const {Servers, HealthyServers} = Totals;

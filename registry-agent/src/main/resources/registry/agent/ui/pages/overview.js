@@ -169,9 +169,12 @@ function LastBackup() {
     return html`<${Total} label="Last backup" href="#/cluster" text=${age ?? '–'} ...${state}/>`;
 }
 
-function FailureTolerance({summary: {Leader, Totals: {FailureTolerance: tolerance}}}) {
+function FailureTolerance({summary}) {
+    const {Leader, disconnected, Totals: {FailureTolerance: tolerance}} = summary;
     let state = {status: 'passing', detail: `${plural(tolerance, 'server')} can fail`};
-    if (!Leader) {
+    if (disconnected) {
+        state = {status: 'unknown', detail: 'Health unknown', text: '–'};
+    } else if (!Leader) {
         state = {status: 'critical', detail: 'No leader', current: true};
     } else if (tolerance === 0) {
         state = {status: 'warning', detail: 'No server can fail'};
