@@ -40,6 +40,7 @@ final class CheckCommand {
         }
         ControllerConfig config =
                 PublishedServices.withPublished(baseConfig, dummyServices, Map.of());
+        SocketPaths.validateGenerated(config);
         String problem = ConfigFile.validationError(config);
         if (problem != null) {
             System.err.println(file + ": " + problem);

@@ -73,12 +73,16 @@ final class HaproxyController implements AutoCloseable {
      */
     HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput)
             throws IOException {
+        SocketPaths.validateGenerated(config);
+        Path masterSocket = masterSocket(config, supervise);
+        if (supervise && masterSocket != null) {
+            SocketPaths.validateMaster(config, masterSocket);
+        }
         startupConfig = config;
         Path dataDir = config.dataDir();
         Files.createDirectories(dataDir);
         lockFile = lock(dataDir);
         HaproxyConfig haproxy = config.haproxy();
-        Path masterSocket = masterSocket(config, supervise);
         process =
                 supervise && masterSocket != null
                         ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput, Clock.SYSTEM)

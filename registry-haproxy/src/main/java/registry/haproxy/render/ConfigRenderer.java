@@ -2,6 +2,7 @@ package registry.haproxy.render;
 
 import java.lang.module.ModuleDescriptor.Version;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -197,6 +198,11 @@ public final class ConfigRenderer {
                         config.haproxy().installation().stateFile().toString(),
                         global.isSet("zero-warning"));
         return cached;
+    }
+
+    /** Returns the sockets that generated lines bind in the directory of {@code haproxy.socket}. */
+    public List<Path> sockets() {
+        return global.sockets(text());
     }
 
     /** Returns the settings of a service's backend. */

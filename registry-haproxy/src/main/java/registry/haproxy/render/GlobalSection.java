@@ -1,6 +1,7 @@
 package registry.haproxy.render;
 
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -101,6 +102,18 @@ final class GlobalSection {
     String internalAddress(String name) {
         String directory = isSet("chroot") ? "" : socketDirectory();
         return "unix@" + directory + socketFile(name) + " send-proxy-v2 no-ssl";
+    }
+
+    /** Implements {@link ConfigRenderer#sockets} for the rendered {@code text}. */
+    List<Path> sockets(String text) {
+        Path socket = haproxy.installation().socket();
+        String prefix = Pattern.quote(socket.resolveSibling("registry-").toString());
+        Stream<Path> internal =
+                Pattern.compile("bind (" + prefix + "\\p{XDigit}+\\.sock)")
+                        .matcher(text)
+                        .results()
+                        .map(bind -> Path.of(bind.group(1)));
+        return Stream.concat(AdminSocket.missing(socket, directives).stream(), internal).toList();
     }
 
     private String socketDirectory() {
