@@ -99,7 +99,9 @@ service {
   }
 }
 EOF
-agent agent "$http" "-XX:AOTCacheOutput=$home/lib/agent.aot" -server -bootstrap-expect 3
+# The launcher splits JVM options at spaces, which $home may contain.
+ln -s "$home/lib" "$work/lib"
+agent agent "$http" "-XX:AOTCacheOutput=$work/lib/agent.aot" -server -bootstrap-expect 3
 server=$!
 agent client $((http + 30)) ""
 client=$!
@@ -183,7 +185,7 @@ use $((http + 30))
 use "$http"
 (
     cache=
-    set_heap 256m -XX:TieredStopAtLevel=1 -Djdk.reflect.useNativeAccessorOnly=true "-XX:AOTCacheOutput=$home/lib/cli.aot"
+    set_heap 256m -XX:TieredStopAtLevel=1 -Djdk.reflect.useNativeAccessorOnly=true "-XX:AOTCacheOutput=$work/lib/cli.aot"
     export CONSUL_HTTP_ADDR="127.0.0.1:$http"
     exec_java registry.cli.AotTrainingMain "$home/lib/registry-cli.jar" members 'members -format=json' info 'catalog nodes' 'catalog services' \
         'kv put aot/command' 'kv get aot/command' 'operator raft list-peers' status 'why web'
