@@ -11,7 +11,8 @@
 #   TEST_CONTEXT=NAME   the kubectl context of a disposable cluster (kubernetes-test)
 #   TEST_IMAGE=NAME:TAG an agent image that this cluster can run (kubernetes-test)
 
-ifneq ($(filter-out help clean docs docs-serve kubernetes-test,$(or $(MAKECMDGOALS),help)),)
+# `run` and `test` install a missing JDK, and then call make again.
+ifneq ($(filter-out run test help clean docs docs-serve kubernetes-test,$(or $(MAKECMDGOALS),help)),)
 export JAVA_HOME := $(shell sh dev/build/find-jdk.sh)
 ifeq ($(JAVA_HOME),)
 $(error no usable JDK was found; see the message above)
@@ -20,6 +21,9 @@ endif
 
 # Debian installs haproxy, nft and mkfs.ext4 in directories that are not on the PATH of ordinary users.
 export PATH := $(PATH):/usr/sbin:/sbin
+
+# Expands to the command $1, or stops make if that command is missing. $2 says what to install.
+require = $(if $(shell command -v $1 2>/dev/null),$1,$(error $1 was not found: install $2, or let `make run` or `make test` install it))
 
 DOCKER ?= docker
 HOME_DIR := target/registry
@@ -34,10 +38,10 @@ TRACED := AutoJoinIT\#onlyMigrationCheck*,ConformanceIT,ConsulDataIT,DamagedData
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
 # DOCS_URL is the address of the documentation site, to which the web UI links by default.
 # Maven prints only compiler warnings and test summaries. See .mvn/maven.config.
-MVN := mvn -q -T1 $(COMMIT:%=-Dcommit=+%) $(DOCS_URL:%=-Ddocs.url=%) $(MAVEN_ARGS)
+MVN = $(call require,mvn,Maven 3.8 or newer) -q -T1 $(COMMIT:%=-Dcommit=+%) $(DOCS_URL:%=-Ddocs.url=%) $(MAVEN_ARGS)
 # Suppresses the "Tests are skipped" messages.
 NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
-STEP := python3 dev/test/test-step.py
+STEP = $(call require,python3,Python 3) dev/test/test-step.py
 # The tags of the tests that gate no change. docs/internals/testing.md describes all tags.
 LONG := soak,bench,native
 # The agents of a test exit before the C2 compiler pays off. `make soak` uses it, because TLS is several times slower
@@ -58,7 +62,7 @@ MODULES := api-spec test-support registry-common registry-rpc registry-server co
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak soak-unit soak-integration fuzz mutation dist graalvm native native-test native-metadata install-test-kit packages packages-test images images-test kubernetes-test release clean
+.PHONY: help build run test test-steps verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak soak-unit soak-integration fuzz mutation dist graalvm native native-test native-metadata install-test-kit packages packages-test images images-test kubernetes-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -77,11 +81,15 @@ $(AOT_STAMP): $(STAMP)
 	@touch $@
 
 run: ## start a demo: an agent, three backends, HAProxy and registry-haproxy
-	@dev/run.sh haproxy
+	@dev/install/build-tools.sh haproxy
 	@$(MAKE) -s build
-	@dev/run.sh
+	@exec env JAVA_HOME="$$(sh dev/build/find-jdk.sh)" dev/run.sh
 
-test: ## run the unit tests, simulations, conformance tests and one cluster test; needs no root
+test: ## run the unit tests, simulations, conformance tests and one cluster test
+	@dev/install/build-tools.sh
+	@$(MAKE) -s test-steps
+
+test-steps:
 	@rm -rf target/test-reports
 	@echo "compiling and running the unit tests (a few minutes; the first build also downloads 200 MB)"
 	@$(STEP) unit $(MVN) package -Dregistry.excludedGroups=$(LONG),verify
@@ -90,7 +98,7 @@ test: ## run the unit tests, simulations, conformance tests and one cluster test
 	@$(STEP) core $(MVN) -pl it-tests -am verify -DskipUnitTests -Denforcer.skip -Dgroups=core $(QUICK_AGENTS)
 	@$(STEP) --total
 
-verify: test ## run everything that gates a change; installs its programs, and some tests need root
+verify: test-steps ## run everything that gates a change; installs its programs, and some tests need root
 	@$(MAKE) -s verify-rest
 
 # The GitHub workflow runs `test` and each of these targets as a separate job. With -k, make continues after a failed one.

@@ -146,30 +146,8 @@ stop() {
         kill -9 "${pids[$name]}" 2>/dev/null
         rm -f "$dir/$name.pid"
     done
-    rm -f "$dir/run.pid"
+    rm -rf "$dir/run.pid" "$short"
     exit "$code"
-}
-
-install_haproxy() {
-    command -v haproxy >/dev/null && return
-    local service sudo=
-    for service in /etc/init.d/haproxy {/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/haproxy.service; do
-        [[ ! -e $service ]] || die "$service exists, but haproxy is not on the PATH: add its directory, or install the package haproxy"
-    done
-    if [[ $(id -u) != 0 ]]; then
-        sudo="sudo -n"
-        $sudo true 2>/dev/null || die "HAProxy is not installed: sudo apt-get install haproxy"
-    fi
-    command -v apt-get >/dev/null || die "HAProxy is not installed: install the package haproxy"
-    say "installing HAProxy"
-    # The package enables and starts a service, which the demo does not need. update-rc.d also works if systemd is not
-    # running, as in a container.
-    $sudo env DEBIAN_FRONTEND=noninteractive sh -c '
-        apt-get -qq update
-        apt-get -qq install -y --no-install-recommends haproxy
-        update-rc.d haproxy disable
-        systemctl disable --now haproxy || service haproxy stop' >"$dir/apt.log" 2>&1
-    command -v haproxy >/dev/null || die "HAProxy could not be installed, see $dir/apt.log"
 }
 
 if [[ ${1-} == start ]]; then
@@ -180,20 +158,15 @@ if [[ ${1-} == start ]]; then
     exit 0
 fi
 mkdir -p "$dir"
-if [[ ${1-} == haproxy ]]; then
-    # Install HAProxy before the first build, which takes minutes, so that a failure shows early.
-    install_haproxy
-    exit 0
-fi
 [[ $# == 0 ]] || die "unknown argument \"$1\""
 sites=${SITES:-1}
 [[ $sites == [12] ]] || die "SITES=$sites: expected 1 or 2"
 [[ -x $home/bin/registry ]] || die "target/registry is not built: make build"
+command -v haproxy >/dev/null || die "HAProxy is not installed. To install it: make run"
 
 exec 9>"$lock"
 # The short-lived children of a demo that was just killed may still hold the lock.
 flock -w 1 9 || die "already running: pid $(cat "$dir/run.pid" 2>/dev/null)"
-install_haproxy
 sweep
 rm -rf "$dir"
 mkdir -p "$dir/consul.d"
@@ -257,13 +230,15 @@ cat >"$dir/consul.d/agent.json" <<END
   "ui_config": {"enabled": true}
 }
 END
+# HAProxy needs short paths without spaces, which neither the checkout nor TMPDIR guarantees.
+short=$(mktemp -d /tmp/registry-demo.XXXXXX) && ln -s "$dir" "$short/run" || exit
 cat >"$dir/haproxy.yaml" <<END
 agents: ["http://127.0.0.1:$http"]
-data_dir: registry-haproxy
+data_dir: $short/run/registry-haproxy
 haproxy:
   config: haproxy.cfg
-  socket: haproxy.sock
-  master_socket: haproxy-master.sock
+  socket: $short/run/haproxy.sock
+  master_socket: $short/run/haproxy-master.sock
 services:
   web-frontend:
     bind: 127.0.0.1:$frontend
@@ -294,6 +269,9 @@ if ((sites == 2)); then
 fi
 
 registry=target/registry/bin/registry
+if [[ $java -ef target/jdk/lib/jvm/bin/java ]]; then
+    registry="JAVA_HOME=target/jdk/lib/jvm $registry"
+fi
 address=
 if [[ $http != 8500 ]]; then
     address=" -http-addr=127.0.0.1:$http"

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,7 +29,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("jvm")
 final class MakeRunIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
-    private static final Path RUN = ROOT.resolve("target/run");
     private static final Pattern FRONTEND_PORT =
             Pattern.compile("HAProxy +http://127\\.0\\.0\\.1:(\\d+)/");
     private static final Pattern API_PORT =
@@ -41,6 +41,17 @@ final class MakeRunIT {
 
     @TempDir private Path directory;
     private final List<Process> started = new ArrayList<>();
+    private Path checkout;
+
+    /** Creates a checkout whose path HAProxy would reject for both its length and its space. */
+    @BeforeEach
+    void createCheckout() throws IOException {
+        checkout = directory.resolve("My Projects").resolve("x".repeat(150));
+        Files.createDirectories(checkout.resolve("dev"));
+        Files.createDirectories(checkout.resolve("target"));
+        Files.createSymbolicLink(checkout.resolve("dev/run.sh"), ROOT.resolve("dev/run.sh"));
+        Files.createSymbolicLink(checkout.resolve("target/registry"), Launcher.home());
+    }
 
     @AfterEach
     void stop() throws Exception {
@@ -66,7 +77,7 @@ final class MakeRunIT {
                     .contains("port 8500 is in use");
         }
         Launcher.Result second =
-                Launcher.run(List.of(ROOT.resolve("dev/run.sh").toString()), Map.of(), "");
+                Launcher.run(List.of(checkout.resolve("dev/run.sh").toString()), Map.of(), "");
         assertThat(second.err()).contains("already running: pid " + run.pid());
         List<ProcessHandle> children = run.descendants().toList();
         assertThat(children)
@@ -84,7 +95,9 @@ final class MakeRunIT {
 
             long restarted = System.nanoTime();
             Process restart =
-                    new ProcessBuilder("dev/run.sh", "start", "2").directory(ROOT.toFile()).start();
+                    new ProcessBuilder("dev/run.sh", "start", "2")
+                            .directory(checkout.toFile())
+                            .start();
             assertThat(restart.waitFor()).isZero();
             await().pollInterval(10, MILLISECONDS)
                     .until(() -> load.hasSeen("Hello from backend 2\n", restarted));
@@ -99,6 +112,11 @@ final class MakeRunIT {
         run.destroy();
         assertThat(run.waitFor(20, SECONDS)).as("demo exited").isTrue();
         assertThat(children).as("child processes after shutdown").noneMatch(ProcessHandle::isAlive);
+        String config = Files.readString(checkout.resolve("target/run/haproxy.yaml"));
+        assertThat(Path.of(config.replaceFirst("(?s).*data_dir: (.*?)/run/.*", "$1")))
+                .as("temporary directory")
+                .isAbsolute()
+                .doesNotExist();
     }
 
     /** Binds port 8500, or returns an unbound socket if another process already uses that port. */
@@ -137,12 +155,9 @@ final class MakeRunIT {
     }
 
     private Process run(Path output, String sites) throws IOException {
-        assertThat(Launcher.home())
-                .as("distribution that make run starts")
-                .isEqualTo(ROOT.resolve("target/registry"));
         var builder =
                 new ProcessBuilder("sh", "-c", START_WITH_STALE_PID_FILE)
-                        .directory(ROOT.toFile())
+                        .directory(checkout.toFile())
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
         builder.environment().put("RUN_SECONDS", "90");
@@ -166,11 +181,12 @@ final class MakeRunIT {
         }
     }
 
-    private static long pid(String name) throws IOException {
-        return Long.parseLong(Files.readString(RUN.resolve(name + ".pid")).strip());
+    private long pid(String name) throws IOException {
+        return Long.parseLong(
+                Files.readString(checkout.resolve("target/run/" + name + ".pid")).strip());
     }
 
-    private static String logs() throws IOException {
-        return Files.readString(RUN.resolve("registry-haproxy.log"));
+    private String logs() throws IOException {
+        return Files.readString(checkout.resolve("target/run/registry-haproxy.log"));
     }
 }
