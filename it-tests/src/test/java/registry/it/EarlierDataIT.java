@@ -182,7 +182,6 @@ final class EarlierDataIT {
                     recordedResponse("0.9.0", "client_checks"),
                     currentResponse(client, "agent/checks"),
                     "");
-            // Start the server last, because the agent discards results that the catalog lacks.
             try (AgentProcess server = AgentProcess.agent().ports(ports).start()) {
                 await().until(() ->
                         currentResponse(server, "health/service/db").toString().contains("moving"));

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.agent.local.LocalCheck.MAX_HEARTBEAT_TTL;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
@@ -124,9 +125,9 @@ class CatalogSyncTest {
         LocalState state =
                 open(
                         files(
-                                Checks.ttl("dead", TTL),
-                                Checks.ttl("alive", TTL),
-                                Checks.ttl("exempt", TTL, "passing")));
+                                Checks.ttl("dead", MAX_HEARTBEAT_TTL),
+                                Checks.ttl("alive", MAX_HEARTBEAT_TTL),
+                                Checks.ttl("exempt", MAX_HEARTBEAT_TTL, "passing")));
         List<String> ids = List.of("dead", "alive", "exempt");
         ids.forEach(id -> state.updateTtl(ALLOW_ALL, id, "passing", ""));
         ids.forEach(this::awaitPassing);
@@ -147,7 +148,7 @@ class CatalogSyncTest {
 
     @Test
     void checkThatStartsAsPassingStaysPassingAfterRestartOfFailedNode() throws Exception {
-        Definitions files = files(Checks.ttl("exempt", TTL, "passing"));
+        Definitions files = files(Checks.ttl("exempt", MAX_HEARTBEAT_TTL, "passing"));
         open(files).updateTtl(ALLOW_ALL, "exempt", "passing", "");
         awaitPassing("exempt");
         local.close();

@@ -158,7 +158,8 @@ class CriticalServiceReaperTest {
     @ParameterizedTest
     @ValueSource(strings = {"leave", "reboot", "partition"})
     void outdatedResultStartsNoPeriodButTheEndOfTheTtlDoes(String cause) throws Exception {
-        register(WEB);
+        Duration ttl = LocalCheck.MAX_HEARTBEAT_TTL;
+        register(service("web", "web", Checks.reaped("beat", ttl, PERIOD)));
         report("passing");
         register(PROXY);
         clock.advance(Duration.ofSeconds(1));
@@ -189,7 +190,7 @@ class CriticalServiceReaperTest {
         }
         await(() -> assertThat(servers.status("n1", "alias")).isEqualTo("critical"));
 
-        assertRemovedAfter(TTL.plus(PERIOD), "web", "proxy");
+        assertRemovedAfter(ttl.plus(PERIOD), "web", "proxy");
     }
 
     private void register(ServiceDefinition service) {

@@ -1,6 +1,7 @@
 package registry.agent.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.await;
 import static registry.api.HealthCheck.OUTDATED_OUTPUT;
@@ -16,13 +17,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.check.Checks;
 import registry.api.HealthCheck;
 import registry.common.task.VirtualClock;
 
 /**
- * Tests the first failure after an outdated result. It changes only the check's output, but the
- * servers need it to invalidate sessions. The clock never reaches {@code check_update_interval}.
+ * Tests which results become outdated, and the first failure after one. That failure changes only
+ * the check's output, but the servers need it to invalidate sessions. The clock never reaches
+ * {@code check_update_interval}.
  */
 class OutdatedResultTest {
     private static final Duration TTL = Duration.ofSeconds(30);
@@ -72,6 +75,52 @@ class OutdatedResultTest {
         assertThat(listed().output()).isEqualTo("first");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"leave", "crash", "freeze", "reboot"})
+    void onlyResultWithTtlAboveTwoMinutesSurvives(String cause) throws Exception {
+        Duration longTtl = Duration.ofSeconds(121);
+        local.state.addCheck(ALLOW_ALL, Checks.ttl("app", Duration.ofMinutes(2)));
+        local.state.addCheck(ALLOW_ALL, Checks.ttl("job", longTtl));
+        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
+        local.state.updateTtl(ALLOW_ALL, "job", "passing", "done");
+        clock.advance(Duration.ofSeconds(1));
+
+        switch (cause) {
+            case "leave" -> {
+                local.state.stopSync();
+                servers.deregisterExternally("n1", "", "");
+                local.restart(NO_DEFINITIONS);
+            }
+            case "crash" -> {
+                local.state.stopSync();
+                outdateInCatalog();
+                local.restart(NO_DEFINITIONS);
+            }
+            case "freeze" -> outdateInCatalog();
+            default -> reboot();
+        }
+
+        await(() ->
+                assertThat(servers.checks("n1").values())
+                        .extracting(HealthCheck::checkId, HealthCheck::status, HealthCheck::output)
+                        .contains(
+                                tuple("app", "critical", OUTDATED_OUTPUT),
+                                tuple("job", "passing", "done")));
+        clock.advance(longTtl);
+        await(() -> assertThat(servers.status("n1", "job")).isEqualTo("critical"));
+    }
+
+    /** Changes the checks as the leader does when a failed node returns. */
+    private void outdateInCatalog() {
+        HealthCheck[] outdated =
+                servers.checks("n1").values().stream()
+                        .map(check ->
+                                ServiceMapper.withResult(
+                                        check, "critical", clock.now(), OUTDATED_OUTPUT))
+                        .toArray(HealthCheck[]::new);
+        servers.registerExternally("n1", null, outdated);
+    }
+
     private void outdateTtlCheck(String cause, boolean discardsOutput) throws Exception {
         local.state.discardCheckOutput(discardsOutput);
         local.state.addCheck(ALLOW_ALL, Checks.ttl("app", TTL));
@@ -81,9 +130,7 @@ class OutdatedResultTest {
             reboot();
             local.state.discardCheckOutput(discardsOutput);
         } else {
-            HealthCheck marked =
-                    ServiceMapper.withResult(listed(), "critical", clock.now(), OUTDATED_OUTPUT);
-            servers.registerExternally("n1", null, marked);
+            outdateInCatalog();
         }
         await(() -> assertThat(local.state.checks().get("app").status()).isEqualTo("critical"));
         // The registration of another node check waits for a push of the outdated result.
