@@ -242,8 +242,8 @@ public record AgentConfig(
         public record Recursion(
                 List<InetSocketAddress> servers, boolean randomOrder, Duration timeout) {}
 
-        /** The values of {@code allow_stale} and {@code max_stale}. */
-        public record Staleness(boolean allowed, Duration max) {}
+        /** The values of {@code allow_stale}, {@code max_stale} and {@code use_cache}. */
+        public record Staleness(boolean allowed, Duration max, boolean useCache) {}
 
         /**
          * The TTLs of records. Each key in {@code services} is a service name, a prefix followed by

@@ -41,7 +41,10 @@ record DnsBinder(
                 domain("alt_domain"),
                 new Dns.Recursion(
                         recursors(), randomRecursors(), dns.getDuration("recursor_timeout")),
-                new Dns.Staleness(dns.getBoolean("allow_stale"), dns.getDuration("max_stale")),
+                new Dns.Staleness(
+                        dns.getBoolean("allow_stale"),
+                        dns.getDuration("max_stale"),
+                        dns.getBoolean("use_cache")),
                 new Dns.Ttls(ttl("dns_config.node_ttl", dns.getDuration("node_ttl")), serviceTtl()),
                 dns.getBoolean("only_passing"),
                 new Dns.ResponseSize(

@@ -84,7 +84,7 @@ final class DnsCatalogCache {
     private final boolean mayBlock;
     private final boolean isRemote;
     private final boolean isFailover;
-    private final AgentCache remoteResponses;
+    private final AgentCache responses;
     private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
 
     private final Object identity = new Object();
@@ -130,10 +130,7 @@ final class DnsCatalogCache {
         this.mayBlock = mayBlock;
         this.isFailover = isFailover;
         isRemote = local != null;
-        remoteResponses =
-                local == null
-                        ? new AgentCache(Clock.SYSTEM)
-                        : new AgentCache(local.remoteResponses);
+        responses = local == null ? new AgentCache(Clock.SYSTEM) : new AgentCache(local.responses);
         parsed = local == null ? new BoundedCache<>(MemoryBudget.AUXILIARY.bytes()) : local.parsed;
     }
 
@@ -443,9 +440,10 @@ final class DnsCatalogCache {
             Map<String, List<String>> params,
             Consistency consistency) {
         var request = ServerRequest.of(route, name, params).with(consistency);
-        boolean mayBeCached = isRemote && consistency == Consistency.STALE;
+        boolean usesCache = isRemote || (config.staleness().useCache() && !agent.node().server());
+        boolean mayBeCached = usesCache && consistency == Consistency.STALE;
         ApiResponse immediate =
-                mayBeCached ? remoteResponses.find(request) : serverClient.tryQuery(request);
+                mayBeCached ? responses.find(request) : serverClient.tryQuery(request);
         if (immediate != null && !(mayBeCached && isTooOld(immediate))) {
             return immediate;
         }
@@ -458,7 +456,7 @@ final class DnsCatalogCache {
             // The responses [] and null are not cached, so that queries for nonexistent names
             // cannot evict useful entries.
             if (mayBeCached && reply.body().length > "null\n".length()) {
-                remoteResponses.put(null, serverClient, request, reply);
+                responses.put(null, serverClient, request, reply);
             }
             return reply;
         } catch (InterruptedException e) {

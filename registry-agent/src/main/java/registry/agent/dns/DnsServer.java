@@ -111,7 +111,7 @@ public final class DnsServer implements AutoCloseable {
 
     /** Applies {@code dns_config} and the recursors to new queries. */
     public void reload(AgentConfig next) {
-        // Keep the handlers if possible, because they cache the responses of other datacenters.
+        // Keep the handlers if possible, because their caches may be bridging an outage.
         if (!next.dns().equals(blockingHandler.config())) {
             blockingHandler = new DnsQueryHandler(next, serverClient, metrics, true);
             nonBlockingHandler = new DnsQueryHandler(next, serverClient, metrics, false);

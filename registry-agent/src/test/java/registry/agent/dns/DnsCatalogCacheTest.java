@@ -1,0 +1,86 @@
+package registry.agent.dns;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ConfigSources;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.rpc.ServerClient;
+import registry.rpc.TokenContext;
+
+/** Tests {@code dns_config.use_cache} against a server that becomes unreachable. */
+class DnsCatalogCacheTest {
+    private volatile StubCatalog catalog;
+    private volatile boolean isReachable = true;
+
+    private final ServerClient servers =
+            request -> {
+                if (!isReachable) {
+                    throw ApiException.noLeader();
+                }
+                return catalog.call(request);
+            };
+
+    @Test
+    void clientAgentFollowsChangesAndKeepsTheLastOneInAnOutage() {
+        DnsCatalogCache cache = warmCache(false, "use_cache = true");
+        register("critical");
+        await().until(() -> lookUp(cache, "db").isEmpty());
+        register("passing");
+        await().until(() -> !lookUp(cache, "db").isEmpty());
+        assertThat(lookUp(cache, "unknown")).isEmpty();
+
+        isReachable = false;
+
+        assertThat(lookUp(cache, "db")).hasSize(1);
+        assertThatThrownBy(() -> lookUp(cache, "unknown")).isInstanceOf(ApiException.class);
+        assertThatThrownBy(() -> TokenContext.as("other", () -> lookUp(cache, "db")))
+                .isInstanceOf(ApiException.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "false, ''",
+        "false, use_cache = true allow_stale = false",
+        "false, use_cache = true max_stale = \"1ms\"",
+        "true, use_cache = true"
+    })
+    void lookupFailsInAnOutageWithOtherSettings(boolean isServer, String settings) {
+        DnsCatalogCache cache = warmCache(isServer, settings);
+
+        isReachable = false;
+
+        await().untilAsserted(() ->
+                assertThatThrownBy(() -> lookUp(cache, "db")).isInstanceOf(ApiException.class));
+    }
+
+    private DnsCatalogCache warmCache(boolean isServer, String settings) {
+        var flags = Json.mapper().createObjectNode();
+        flags.put("server", isServer).put("data_dir", "/nonexistent").put("bind_addr", "127.0.0.1");
+        List<String> hcl = List.of("dns_config { " + settings + " }");
+        var sources = new ConfigSources(false, List.of(), "", hcl, flags);
+        var cache = new DnsCatalogCache(servers, ConfigLoader.load(sources).config(), true);
+        register("passing");
+        assertThat(lookUp(cache, "db")).hasSize(1);
+        return cache;
+    }
+
+    private void register(String status) {
+        catalog =
+                new StubCatalog()
+                        .node("a", "10.0.0.1", Map.of())
+                        .service("a", "db", "", 80, status);
+    }
+
+    private static List<DnsInstance> lookUp(DnsCatalogCache cache, String service) {
+        return cache.instances(service, "", "dc1.consul");
+    }
+}
