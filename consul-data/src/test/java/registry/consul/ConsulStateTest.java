@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.KvPair;
 import registry.api.Node;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
@@ -31,6 +33,8 @@ import registry.server.TestServer;
 import registry.server.acl.ReplicatedAclTable;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
+import registry.server.kv.KvTable;
+import registry.server.state.State;
 
 /**
  * Tests reading and importing Consul's snapshots and data directories. After an import, the server
@@ -79,6 +83,27 @@ class ConsulStateTest {
             ConsulFiles.restore(test, ConsulFiles.convert(ConsulFiles.dataDir(name, dir)));
             assertResponsesMatchConsul(name, test);
         }
+    }
+
+    @Test
+    void importKeepsOrderOfModifyIndexes() throws Exception {
+        for (Path from : List.of(ConsulFiles.archive("plain"), ConsulFiles.dataDir("plain", dir))) {
+            try (var test = new TestServer(dir)) {
+                ConsulState.Imported imported = ConsulFiles.convert(from);
+
+                ConsulFiles.restore(test, imported);
+
+                assertThat(keysByModifyIndex(test.state()))
+                        .isEqualTo(keysByModifyIndex(imported.state()));
+            }
+        }
+    }
+
+    private static List<String> keysByModifyIndex(State state) {
+        return KvTable.list(state, "").stream()
+                .sorted(Comparator.comparingLong(KvPair::modifyIndex))
+                .map(KvPair::key)
+                .toList();
     }
 
     @Test

@@ -2,6 +2,7 @@ package registry.server.kv;
 
 import java.util.Collection;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import registry.api.KvPair;
 import registry.server.rpc.ResponseCache;
@@ -27,7 +28,7 @@ public final class KvTable {
                             (tombstone, current, offset) ->
                                     new Tombstone(
                                             tombstone.key(),
-                                            offset.index(),
+                                            offset.renumber().applyAsLong(tombstone.index()),
                                             tombstone.time() + offset.timeShift()),
                             "tombstones",
                             ResponseCache.FORGOTTEN);
@@ -42,6 +43,16 @@ public final class KvTable {
                     .restoredBy(KvTable::restoreDelay);
 
     private KvTable() {}
+
+    /**
+     * Returns the indexes of all keys and tombstones. A restore keeps their order, because clients
+     * compare them to find the key or prefix that changed last.
+     */
+    public static LongStream modifyIndexes(StateView state) {
+        return LongStream.concat(
+                state.table(PAIRS).rows().values().stream().mapToLong(KvPair::modifyIndex),
+                state.table(TOMBSTONES).rows().values().stream().mapToLong(Tombstone::index));
+    }
 
     /** Merges a restored lock-delay with the existing one, so that neither is shortened. */
     private static LockDelay restoreDelay(
@@ -78,7 +89,7 @@ public final class KvTable {
                 pair.value(),
                 pair.session(),
                 pair.createIndex(),
-                offset.index());
+                offset.renumber().applyAsLong(pair.modifyIndex()));
     }
 
     static String watchKey(String key) {

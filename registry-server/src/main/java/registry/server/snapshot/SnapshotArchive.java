@@ -20,6 +20,7 @@ import java.util.zip.ZipException;
 import org.apache.commons.io.function.IOBiFunction;
 import registry.api.json.Json;
 import registry.common.util.Sha256;
+import registry.server.kv.KvTable;
 import registry.server.state.Deterministic;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
@@ -130,7 +131,7 @@ public final class SnapshotArchive {
         open(
                 archive,
                 (info, in) -> {
-                    tx.restore(in);
+                    tx.restore(in, KvTable::modifyIndexes);
                     return info;
                 });
     }

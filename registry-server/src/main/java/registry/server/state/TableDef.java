@@ -3,6 +3,7 @@ package registry.server.state;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,8 +41,10 @@ public record TableDef<R>(
      *     snapshot and in the current state.
      * @param timeShift the number of milliseconds to add to a time in the snapshot to convert it to
      *     the {@link State#time} of this cluster
+     * @param renumber converts one of the {@linkplain Tx#restore ordered indexes} of the snapshot
+     *     to its new value, which is at most {@code index}
      */
-    public record RestoreOffset(long index, long timeShift) {}
+    public record RestoreOffset(long index, long timeShift, LongUnaryOperator renumber) {}
 
     /** Converts a row of a snapshot archive to a row of this cluster. */
     @FunctionalInterface

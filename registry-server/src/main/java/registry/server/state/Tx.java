@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -11,6 +12,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.PMap;
 import org.pcollections.PSortedMap;
@@ -42,10 +45,7 @@ public final class Tx implements StateView {
     private PMap<TableDef<?>, Table<?>> tables;
     private PSortedMap<String, Long> indexes;
 
-    /**
-     * The amount by which a snapshot restore raised {@code index}, so that the new index exceeds
-     * the snapshot's index. The amount is 0 for all other commands.
-     */
+    /** The amount by which {@link #restore} raised {@code index}, or 0 for all other commands. */
     private long indexIncrease;
 
     private boolean replaced;
@@ -233,15 +233,19 @@ public final class Tx implements StateView {
     /**
      * Replaces the rows of every restorable table with the rows of a snapshot.
      *
-     * <p>If necessary, the index of this command is first raised above the index of the snapshot.
-     * The blocking query index of every scope in the restored state is then set to the command's
-     * index, so clients never see an index repeat or decrease. All blocking queries are woken.
+     * <p>The command takes a range of indexes above those of both states: one for each distinct
+     * value of {@code orderedIndexes}, and at least one. The last becomes the command's index.
+     * Adding an offset to the old values instead would double the index at each restore. The
+     * blocking query index of every scope in the restored state is set to the command's index, so
+     * clients never see an index repeat or decrease. All blocking queries are woken.
      *
      * @param other a state written by {@link StateCodec}
+     * @param orderedIndexes returns the indexes in the snapshot whose order must be kept
      * @throws IOException if the snapshot is invalid or needs a higher feature level than the
      *     current state has. The transaction is unchanged in that case.
      */
-    public void restore(InputStream other) throws IOException {
+    public void restore(InputStream other, Function<State, LongStream> orderedIndexes)
+            throws IOException {
         // Omit tables above the state's feature level. Older servers do not know these tables and
         // would not advance their indexes.
         List<TableDef<?>> restorable =
@@ -250,9 +254,13 @@ public final class Tx implements StateView {
                         .filter(def -> def.featureLevel() <= featureLevel)
                         .toList();
         State read = new StateCodec(restorable).read(other, featureLevel);
-        indexIncrease = Math.max(0, read.index() + 1 - index);
+        long[] ranked = orderedIndexes.apply(read).sorted().distinct().toArray();
+        long first = Math.max(index, read.index() + 1);
+        indexIncrease = first + Math.max(0, ranked.length - 1) - index;
         index += indexIncrease;
-        var offset = new TableDef.RestoreOffset(index, time - read.time());
+        var offset =
+                new TableDef.RestoreOffset(
+                        index, time - read.time(), old -> first + Arrays.binarySearch(ranked, old));
         SortedMap<String, Long> newIndexes = new TreeMap<>();
         read.indexes().keySet().forEach(scope -> newIndexes.put(scope, index));
         indexes.keySet().stream()

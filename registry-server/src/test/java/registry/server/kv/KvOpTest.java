@@ -181,7 +181,8 @@ class KvOpTest {
         new StateCodec(Fsm.TABLES).write(saved, snapshot);
         apply(tx -> {
             try {
-                tx.restore(new ByteArrayInputStream(snapshot.toByteArray()));
+                tx.restore(
+                        new ByteArrayInputStream(snapshot.toByteArray()), KvTable::modifyIndexes);
                 return true;
             } catch (IOException e) {
                 throw new UncheckedIOException(e);

@@ -3,6 +3,7 @@ package registry.server.snapshot;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -11,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +31,8 @@ import registry.rpc.ServerRequest;
 import registry.server.RandomWrites;
 import registry.server.TestServer;
 import registry.server.fsm.Fsm;
+import registry.server.kv.KvEndpoint;
+import registry.server.kv.KvTable;
 import registry.server.state.TableDef;
 
 /** Tests that a restore is atomic, reproduces the saved state, and never decreases an index. */
@@ -170,11 +174,15 @@ class RestoreUploaderTest {
             restart(test);
             assertThat(responses(test)).as("after a restart").isEqualTo(saved.responses);
         }
-        long raised = indexes(test).values().iterator().next();
-        indexes.values().forEach(index -> assertThat(index).isLessThan(raised));
-        assertThat(indexes(test).values())
-                .as("all queries report the same index")
-                .containsOnly(raised);
+        long highest = Collections.max(indexes.values());
+        long raised = KvTable.storeIndex(test.state());
+        indexes(test)
+                .forEach((query, index) -> {
+                    assertThat(index).as("%s", query).isBetween(highest + 1, raised);
+                    if (!query.route().equals(KvEndpoint.GET)) {
+                        assertThat(index).as("%s", query).isEqualTo(raised);
+                    }
+                });
         parked.values().forEach(held -> assertThat(TestServer.get(held).index()).isPositive());
         return true;
     }
@@ -189,6 +197,49 @@ class RestoreUploaderTest {
             assertThat(test.kv(KvWrite.Verb.CAS, "a", "2", 0, index)).isFalse();
             assertThat(test.kv(KvWrite.Verb.CAS, "a", "2", 0, test.index("GET /v1/kv/", "a")))
                     .isTrue();
+        }
+    }
+
+    @Test
+    void oldestRestoredKeyEndsItsWatchAndRejectsEveryEarlierCas() {
+        try (var test = new TestServer(dir)) {
+            List.of("c", "a", "b").forEach(key -> test.put(key, "saved"));
+            byte[] archive = save(test);
+            test.put("c", "later");
+            long index = test.index("GET /v1/kv/", "c");
+            var key = test.startBlockingQuery("GET /v1/kv/", "c", index);
+            var tree = test.startBlockingQuery("GET /v1/kv/", "c", index, "recurse");
+
+            restore(test, archive);
+
+            long restored = TestServer.get(key).index();
+            assertThat(restored).isStrictlyBetween(index, test.index("GET /v1/kv/", "a"));
+            assertThat(TestServer.get(tree).index()).isEqualTo(restored);
+            for (long earlier = 0; earlier <= index; earlier++) {
+                assertThat(test.kv(KvWrite.Verb.CAS, "c", "new", 0, earlier)).isFalse();
+            }
+            var next = test.startBlockingQuery("GET /v1/kv/", "c", restored);
+            assertThat(test.kv(KvWrite.Verb.CAS, "c", "new", 0, restored)).isTrue();
+            assertThat(TestServer.get(next).index()).isGreaterThan(test.index("GET /v1/kv/", "b"));
+        }
+    }
+
+    /** A cached response with the tombstone's lower index would make a watch spin. */
+    @Test
+    void emptyPrefixHasStoreIndexAfterItsRestoredTombstoneExpires() {
+        try (var test = new TestServer(dir)) {
+            test.put("a", "1");
+            test.kv(KvWrite.Verb.DELETE, "a", "", 0, 0);
+            test.put("b", "1");
+            restore(test, save(test));
+            long storeIndex = KvTable.storeIndex(test.state());
+            assertThat(test.index("GET /v1/kv/", "a", "recurse")).isLessThan(storeIndex);
+
+            test.nanos.addAndGet(Duration.ofMinutes(16).toNanos());
+            test.members.put("nobody", "", 0, MembershipView.State.LEAVING);
+            await().until(() -> test.state().table(KvTable.TOMBSTONES).rows().isEmpty());
+
+            assertThat(test.index("GET /v1/kv/", "a", "recurse")).isEqualTo(storeIndex);
         }
     }
 
@@ -224,8 +275,7 @@ class RestoreUploaderTest {
             long before = fresh.consensus.index();
             fresh.nanos.addAndGet(Duration.ofSeconds(61).toNanos());
             fresh.members.put("nobody", "", 0, MembershipView.State.LEAVING);
-            org.awaitility.Awaitility.await()
-                    .untilAsserted(() -> assertThat(fresh.consensus.index()).isGreaterThan(before));
+            await().untilAsserted(() -> assertThat(fresh.consensus.index()).isGreaterThan(before));
         }
     }
 
