@@ -101,6 +101,16 @@ public final class LeaderForwarder extends RetryingServerClient {
                     () -> reportedCurrent = false);
         }
 
+        /**
+         * Starts the connection's read timeout if requests are pending. A connection with only
+         * parked queries counts as idle, so a hung server would otherwise be noticed much later.
+         */
+        void probeIfAwaited() {
+            if (direct.hasRetriableRequests() || relay.hasRetriableRequests()) {
+                direct.requestStatus((_, _) -> {}, () -> {});
+            }
+        }
+
         boolean isCurrent() {
             return reportedCurrent && direct.isConnected();
         }
@@ -144,6 +154,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         if (isCurrent) {
             substitute = null;
             others.values().forEach(other -> other.reportedCurrent = false);
+            others.values().forEach(OtherServer::probeIfAwaited);
         } else {
             findSubstitute();
         }

@@ -496,6 +496,59 @@ class LeaderForwarderTest {
         await().until(() -> server.call(stale).index() == oldIndex);
     }
 
+    /** Without a known leader, the query is relayed. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void probesOnlyServerWithParkedQuery(boolean isLeaderKnown) throws IOException {
+        var busyProbes = new AtomicInteger();
+        var idleProbes = new AtomicInteger();
+        String busy = serveCountingProbes(busyProbes);
+        String idle = serveCountingProbes(idleProbes);
+        follower.peers = isLeaderKnown ? List.of(busy, idle) : List.of(busy);
+        restartFollower(isLeaderKnown ? busy : "");
+        leader.put("a", "1");
+        long index = modified("a");
+
+        var parked =
+                new TestServer.Pending(() -> forwarder.call(get("a", index, Consistency.DEFAULT)));
+
+        await().until(() -> busyProbes.get() >= 2);
+        assertThat(idleProbes).hasValue(0);
+        leader.put("a", "2");
+        assertThat(reply(parked).index()).isGreaterThan(index);
+    }
+
+    /** Serves the leader on another address, and returns that address. */
+    private String serveCountingProbes(AtomicInteger probes) throws IOException {
+        var counting =
+                new ServerClient.Forwarding() {
+                    @Override
+                    public ServerClient serverClient() {
+                        return leader.server;
+                    }
+
+                    @Override
+                    public List<String> peers() {
+                        probes.incrementAndGet();
+                        return List.of();
+                    }
+                };
+        Transport transport = closeAfterTest(new Transport(() -> "", null));
+        var router =
+                closeAfterTest(
+                        new LeaderForwarder(
+                                leader.server,
+                                transport,
+                                "n3",
+                                "127.0.0.1:8300",
+                                Datacenters.NONE,
+                                ServerRoutes::find));
+        transport.serve(
+                new RpcServer(counting, router, () -> null, Datacenters.NONE, ServerRoutes::find)
+                        .service("n3"));
+        return "127.0.0.1:" + transport.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
+    }
+
     @Test
     void errorNamesUnresponsiveLeader() throws IOException {
         restartFollower("127.0.0.1:2");
