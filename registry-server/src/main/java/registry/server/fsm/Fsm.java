@@ -51,7 +51,11 @@ public final class Fsm implements StateMachine {
 
     private static final Schema SCHEMA = new Schema(TABLES, Features.SUPPORTED_LEVEL);
 
-    private record Leadership(long term, long stateMillis, long sinceNanos) {}
+    private record Leadership(long term, long stateMillis, long sinceNanos) {
+        long timeAt(long nanos) {
+            return stateMillis + (nanos - sinceNanos) / 1_000_000;
+        }
+    }
 
     private record Applied(long index, long time) {}
 
@@ -66,9 +70,12 @@ public final class Fsm implements StateMachine {
 
     private volatile @Nullable Leadership leadership;
 
+    /** The current or most recent leadership, which resumes after a failed transfer. */
+    private volatile @Nullable Leadership lastLeadership;
+
     /**
      * The index of the last applied command, together with the cluster time at which its changes
-     * became visible to readers. The field is null if this server is not the leader.
+     * became visible to readers. The value is valid only while this server is the leader.
      */
     private volatile @Nullable Applied lastApplied;
 
@@ -129,8 +136,9 @@ public final class Fsm implements StateMachine {
         if (log.isDebugEnabled()) {
             logSessionTransitions(before, tx, command);
         }
-        if (leadership != null) {
-            lastApplied = new Applied(tx.index(), time());
+        Leadership last = lastLeadership;
+        if (last != null) {
+            lastApplied = new Applied(tx.index(), last.timeAt(clock.nanos()));
         }
         return result;
     }
@@ -272,6 +280,8 @@ public final class Fsm implements StateMachine {
 
     @Override
     public void load(InputStream in) throws IOException {
+        // The state may belong to another cluster, whose terms are unrelated.
+        lastLeadership = null;
         heapReporter.onLoadStarted();
         if (heap.checkExceeds(heap.max() / 16 * 7)) {
             // The heap may not have room for both the old and the new state, so discard the old one
@@ -301,15 +311,19 @@ public final class Fsm implements StateMachine {
 
     @Override
     public void onLeadershipAcquired(long term) {
-        leadership = new Leadership(term, store.current().time(), clock.nanos());
-        lastApplied = new Applied(store.current().index(), time());
+        Leadership last = lastLeadership;
+        if (last == null || last.term != term) {
+            State state = store.current();
+            lastLeadership = new Leadership(term, state.time(), clock.nanos());
+            lastApplied = new Applied(state.index(), state.time());
+        }
+        leadership = lastLeadership;
         roleChanged.run();
     }
 
     @Override
     public void onLeadershipLost() {
         leadership = null;
-        lastApplied = null;
         roleChanged.run();
     }
 
@@ -318,7 +332,7 @@ public final class Fsm implements StateMachine {
      * server is not the leader.
      */
     Optional<Op<?>> startLockDelays() {
-        Applied applied = lastApplied;
+        Applied applied = leadership == null ? null : lastApplied;
         return applied != null && KvTable.hasPendingDelays(store.current())
                 ? Optional.of(new KvOp.StartLockDelays(applied.index(), applied.time()))
                 : Optional.empty();
@@ -335,8 +349,6 @@ public final class Fsm implements StateMachine {
      */
     public long time() {
         Leadership current = leadership;
-        return current == null
-                ? store.current().time()
-                : current.stateMillis + (clock.nanos() - current.sinceNanos) / 1_000_000;
+        return current == null ? store.current().time() : current.timeAt(clock.nanos());
     }
 }

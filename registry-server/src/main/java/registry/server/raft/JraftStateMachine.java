@@ -34,6 +34,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     private final BiConsumer<String, Throwable> onFatalError;
     private final RaftListener listener;
     private volatile long leadingTerm;
+    private volatile long lastWonTerm;
     private volatile long appliedIndex;
     private volatile AppliedEntry lastApplied = AppliedEntry.NONE;
     private volatile boolean soleVoter;
@@ -167,7 +168,8 @@ final class JraftStateMachine extends StateMachineAdapter {
 
     /**
      * Marks this server as the leader. JRaft calls this method after applying the first entry of
-     * the new term, so all entries of earlier terms have been applied.
+     * the new term, so all entries of earlier terms have been applied. It calls the method again
+     * when a leadership transfer times out.
      */
     @Override
     public void onLeaderStart(long term) {
@@ -175,6 +177,11 @@ final class JraftStateMachine extends StateMachineAdapter {
         soleVoter = hasSingleVoter();
         stateMachine.onLeadershipAcquired(term);
         leadingTerm = term;
+        if (term == lastWonTerm) {
+            log.warn("leadership transfer timed out, resuming as leader: term={}", term);
+            return;
+        }
+        lastWonTerm = term;
         log.info("cluster leadership acquired: term={} reason=\"{}\"", term, electionReason);
         listener.electionWon();
     }

@@ -41,11 +41,11 @@ public interface StateMachine {
 
     /**
      * Signals that this server has become the leader. Called before any command of {@code term} is
-     * applied.
+     * applied, and again with the same term after each failed leadership transfer.
      */
     void onLeadershipAcquired(long term);
 
-    /** Signals that this server has lost leadership. */
+    /** Signals that this server has lost leadership, or has started to transfer it. */
     void onLeadershipLost();
 
     /** Returns the highest feature level that this state machine can apply. */

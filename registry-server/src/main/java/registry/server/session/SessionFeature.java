@@ -96,7 +96,9 @@ public final class SessionFeature implements Feature {
         return server.components()
                 .get(
                         SessionTimers.class,
-                        () -> new SessionTimers(server.store(), server.clusterTime()));
+                        () ->
+                                new SessionTimers(
+                                        server.store(), server.clusterTime(), server.clock()));
     }
 
     private static boolean canRead(Authorizer caller, SessionRow row) {

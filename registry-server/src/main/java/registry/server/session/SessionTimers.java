@@ -8,6 +8,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.common.task.Clock;
 import registry.server.state.StateStore;
 
 /**
@@ -38,14 +39,16 @@ public final class SessionTimers {
 
     private final StateStore store;
     private final LongSupplier time;
+    private final Clock clock;
     private final Map<String, Timer> timers = new ConcurrentHashMap<>();
 
     /**
      * @param time supplies the leader's current {@link registry.server.state.State#time}
      */
-    public SessionTimers(StateStore store, LongSupplier time) {
+    public SessionTimers(StateStore store, LongSupplier time, Clock clock) {
         this.store = store;
         this.time = time;
+        this.clock = clock;
     }
 
     /**
@@ -54,15 +57,23 @@ public final class SessionTimers {
      * action fails.
      */
     <T> T renewing(String id, Supplier<T> renewal) {
+        long startNanos = clock.nanos();
         timers.merge(id, new Timer(1, 0), Timer::plus);
         try {
             return renewal.get();
         } finally {
             SessionRow row = session(id);
-            long deadline = row == null ? 0 : time.getAsLong() + row.graceMillis();
+            long deadline = row == null ? 0 : deadlineAfterRenewal(row, startNanos);
             timers.merge(id, new Timer(-1, deadline), Timer::plus);
             removeIfUnused(id);
         }
+    }
+
+    private long deadlineAfterRenewal(SessionRow row, long startNanos) {
+        // The supplied time stands still during a leadership transfer, and catches up if that
+        // fails.
+        long elapsedMillis = (clock.nanos() - startNanos) / 1_000_000;
+        return Math.max(time.getAsLong() + row.graceMillis(), row.deadline() + elapsedMillis);
     }
 
     /** Returns whether the session exists in the state store. */

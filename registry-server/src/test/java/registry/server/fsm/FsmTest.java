@@ -13,19 +13,28 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
 import registry.api.CatalogRegistration;
+import registry.api.KvPair;
 import registry.api.KvWrite;
+import registry.api.Session;
 import registry.common.os.HeapMonitor;
 import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
 import registry.server.kv.KvOp;
+import registry.server.kv.KvTable;
+import registry.server.session.SessionOp;
+import registry.server.session.SessionRow;
+import registry.server.session.SessionTable;
 import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 import registry.server.state.TableDef;
+import registry.server.state.Tx;
 
 class FsmTest {
     private final VirtualClock clock = new VirtualClock();
@@ -172,6 +181,59 @@ class FsmTest {
         fsm.onLeadershipLost();
         assertThat(fsm.leadingTerm()).isZero();
         assertThat(fsm.time()).isEqualTo(1000);
+    }
+
+    @Test
+    void leaderTimeKeepsRunningAcrossFailedTransferButNotIntoNewTerm() {
+        fsm.onLeadershipAcquired(2);
+        clock.advance(Duration.ofSeconds(60));
+        fsm.onLeadershipLost();
+        clock.advance(Duration.ofSeconds(1));
+
+        fsm.onLeadershipAcquired(2);
+        assertThat(fsm.time()).isEqualTo(61_000);
+
+        fsm.onLeadershipLost();
+        fsm.onLeadershipAcquired(3);
+        assertThat(fsm.time()).isZero();
+    }
+
+    @Test
+    void equalTermOfAnotherClusterDoesNotContinueLeaderTime() throws IOException {
+        var empty = new ByteArrayOutputStream();
+        fsm.snapshot().writeTo(empty);
+        fsm.onLeadershipAcquired(2);
+        clock.advance(Duration.ofSeconds(60));
+        fsm.onLeadershipLost();
+
+        fsm.load(new ByteArrayInputStream(empty.toByteArray()));
+        fsm.onLeadershipAcquired(2);
+
+        assertThat(fsm.time()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void failedTransferDoesNotMoveStartOfLockDelay(boolean isAppliedDuringTransfer) {
+        var tx = new Tx(State.empty(), 0, 0);
+        long delay = Duration.ofSeconds(15).toNanos();
+        var session = new Session("s", "", "n", delay, Session.RELEASE, "", List.of(), null, 1, 1);
+        tx.put(SessionTable.SESSIONS, new SessionRow(session, 0, 0));
+        tx.put(KvTable.PAIRS, new KvPair(1, "lock", 0, null, "s", 1, 1));
+        store.commit(tx);
+        fsm.onLeadershipAcquired(2);
+        clock.advance(Duration.ofSeconds(5));
+        if (isAppliedDuringTransfer) {
+            fsm.onLeadershipLost();
+        }
+        fsm.apply(1, CommandCodec.encode(new SessionOp.Destroy("s"), 0, 0));
+        clock.advance(Duration.ofSeconds(10));
+
+        fsm.onLeadershipLost();
+        assertThat(fsm.startLockDelays()).isEmpty();
+        fsm.onLeadershipAcquired(2);
+
+        assertThat(fsm.startLockDelays()).contains(new KvOp.StartLockDelays(1, 5_000));
     }
 
     @Test

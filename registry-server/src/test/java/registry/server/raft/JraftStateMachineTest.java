@@ -57,6 +57,34 @@ final class JraftStateMachineTest {
         assertThat(calls.getFirst()).contains("Raft failed", "no space left");
     }
 
+    @Test
+    void failedTransferIsNoElection() {
+        var listener =
+                new RaftListener() {
+                    @Override
+                    public void electionWon() {
+                        calls.add("won");
+                    }
+                };
+        var machine =
+                new JraftStateMachine(
+                        new Recording(),
+                        Runnable::run,
+                        new SnapshotPolicy(1_000, () -> {}),
+                        () -> 3,
+                        (reason, cause) -> calls.add(reason),
+                        listener);
+
+        for (long term : List.of(3L, 3L, 5L)) {
+            machine.onLeaderStart(term);
+            machine.onLeaderStop(new Status(RaftError.ETRANSFERLEADERSHIP, "transfer"));
+        }
+
+        assertThat(calls)
+                .filteredOn(call -> !call.equals("following"))
+                .containsExactly("leading 3", "won", "leading 3", "leading 5", "won");
+    }
+
     private final class Recording implements StateMachine {
         @Override
         public Object apply(long index, byte[] command) {

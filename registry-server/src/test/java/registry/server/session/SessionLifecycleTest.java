@@ -17,6 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.CatalogRegistration;
 import registry.api.KvWrite;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
@@ -73,8 +74,9 @@ class SessionLifecycleTest {
         store.replace(test.state());
         long deadline = store.current().get(SessionTable.SESSIONS, id).deadline();
 
-        assertThat(new SessionTimers(store, () -> deadline - 1).due()).isEmpty();
-        assertThat(new SessionTimers(store, () -> deadline).due()).containsExactly(id);
+        assertThat(new SessionTimers(store, () -> deadline - 1, Clock.SYSTEM).due()).isEmpty();
+        assertThat(new SessionTimers(store, () -> deadline, Clock.SYSTEM).due())
+                .containsExactly(id);
     }
 
     @Test

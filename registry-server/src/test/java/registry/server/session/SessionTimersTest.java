@@ -3,6 +3,7 @@ package registry.server.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -10,6 +11,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.Session;
+import registry.common.task.VirtualClock;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
@@ -21,7 +23,8 @@ class SessionTimersTest {
 
     private final AtomicLong time = new AtomicLong();
     private final StateStore store = new StateStore(new StateWatches(_ -> {}));
-    private final SessionTimers timers = new SessionTimers(store, time::get);
+    private final VirtualClock clock = new VirtualClock();
+    private final SessionTimers timers = new SessionTimers(store, time::get, clock);
 
     @BeforeEach
     void createSession() {
@@ -73,6 +76,21 @@ class SessionTimersTest {
         assertThatThrownBy(() -> timers.renewing(ID, failure)).hasMessage("leadership lost");
 
         assertDueAt(5_000 + GRACE_MILLIS);
+    }
+
+    @Test
+    void slowRenewalThatEndsDuringLeadershipTransferCountsFromItsEnd() {
+        time.set(5_000);
+        storeSession(5_000 + GRACE_MILLIS);
+
+        timers.renewing(
+                ID,
+                () -> {
+                    clock.advance(Duration.ofSeconds(25));
+                    return ID;
+                });
+
+        assertDueAt(30_000 + GRACE_MILLIS);
     }
 
     @Test
