@@ -13,6 +13,9 @@ public final class ErrorTexts {
     /** A part of each message that rejects an ACL bootstrap because of an earlier one. */
     public static final String ACL_RESET_INDEX = "reset index";
 
+    /** The start of the message that rejects a new agent under the name of a protected node. */
+    public static final String NAME_RESERVED = "the node name belongs to another installation";
+
     private ErrorTexts() {}
 
     /** Returns whether a request failed because the agent could not reach a leader. */
@@ -26,6 +29,10 @@ public final class ErrorTexts {
      */
     public static boolean reportsLeaderlessServers(String text) {
         return text.strip().equals(NO_LEADER);
+    }
+
+    public static boolean reportsReservedName(String text) {
+        return text.contains(NAME_RESERVED);
     }
 
     public static boolean reportsUnknownToken(String text) {

@@ -7,6 +7,7 @@ import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogNodeServices;
 import registry.api.CatalogRegistration;
+import registry.api.ErrorTexts;
 import registry.api.Node;
 import registry.api.compat.RequestBodyDecoder;
 import registry.common.acl.Authorizer;
@@ -172,7 +173,8 @@ public record AgentNodeEndpoint(ServerContext server) {
     }
 
     static String readmissionAdvice(String node) {
-        return "the node name belongs to another installation. Only if you reinstalled that host, run: registry force-leave "
+        return ErrorTexts.NAME_RESERVED
+                + ". Only if you reinstalled that host, run: registry force-leave "
                 + node;
     }
 

@@ -209,7 +209,7 @@ final class HealthMessages {
             return List.of(
                     systemdAdvice("Check the agent's log on " + check.node(), SHOW_AGENT_LOG),
                     new Advice(
-                            "If the node will not return, remove it",
+                            "To remove the node permanently, stop its host, keep it stopped, and run",
                             "registry force-leave " + shellQuote(check.node())));
         }
         if (check.isMaintenance()) {

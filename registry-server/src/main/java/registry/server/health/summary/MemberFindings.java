@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
+import registry.api.ErrorTexts;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
@@ -191,9 +192,19 @@ final class MemberFindings {
                                     title,
                                     failure.getLast())
                             .withId("%s:%08x".formatted(id, failure.getLast().hashCode()))
+                            .withAdvice(registrationAdvice(failure.getLast()))
                             .withSymptoms(List.of(Symptom.risk(Subject.SERVICE, "", id))));
         });
         return problems;
+    }
+
+    private static List<Advice> registrationAdvice(String reason) {
+        String text =
+                "If you replaced the host, stop the old one before force-leave, "
+                        + "and again if it returns. To see the address of the rejected host";
+        return ErrorTexts.reportsReservedName(reason)
+                ? List.of(new Advice(text, "registry members"))
+                : List.of();
     }
 
     private static List<Problem> warnings(List<Peer> members, Authorizer caller) {

@@ -302,7 +302,7 @@ class HealthEvaluatorTest {
                     """
                     _node_maintenance | To end maintenance, run on a: registry maint -disable
                     _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
-                    serfHealth | Check the agent's log on a. With systemd: journalctl -u registry -u consul. If the node will not return, remove it: registry force-leave a
+                    serfHealth | Check the agent's log on a. With systemd: journalctl -u registry -u consul. To remove the node permanently, stop its host, keep it stopped, and run: registry force-leave a
                     http | ``
                     """)
     void suggestsRemediationForFailingCheck(String check, String remediation) {

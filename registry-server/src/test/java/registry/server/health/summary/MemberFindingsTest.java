@@ -87,6 +87,25 @@ class MemberFindingsTest {
     }
 
     @Test
+    void advisesToStopOldHostIfNodeNameIsReserved() {
+        var members = new FakeMembers();
+        String reason = "the node name belongs to another installation. Only if you reinstalled";
+        members.put(
+                "n1",
+                "10.0.0.1",
+                0,
+                State.ALIVE,
+                "",
+                Map.of(MembershipView.REJECTED_SERVICE_PREFIX, reason));
+
+        assertThat(problems(members, Instant.EPOCH))
+                .flatMap(Problem::advice)
+                .singleElement()
+                .asString()
+                .contains("stop the old one before force-leave, and again if it returns");
+    }
+
+    @Test
     void reportsWarningsOfLiveAndFailedMembers() {
         var members = new FakeMembers();
         Map<String, String> full = Map.of(MembershipView.WARNING + "disk", "the disk is full");
