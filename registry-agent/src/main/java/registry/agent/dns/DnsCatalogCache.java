@@ -32,7 +32,6 @@ import registry.api.json.Strings;
 import registry.common.limit.DecodingMemory;
 import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
-import registry.common.task.Clock;
 import registry.common.util.BoundedCache;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -114,13 +113,15 @@ final class DnsCatalogCache {
      * @param mayBlock whether reads may wait for a server. If false, a read that cannot be served
      *     from memory throws {@link WouldBlockException}.
      */
-    DnsCatalogCache(ServerClient serverClient, AgentConfig agent, boolean mayBlock) {
-        this(serverClient, agent, mayBlock, null, false);
+    DnsCatalogCache(
+            ServerClient serverClient, AgentConfig agent, AgentCache responses, boolean mayBlock) {
+        this(serverClient, agent, responses, mayBlock, null, false);
     }
 
     private DnsCatalogCache(
             ServerClient serverClient,
             AgentConfig agent,
+            AgentCache responses,
             boolean mayBlock,
             @Nullable DnsCatalogCache local,
             boolean isFailover) {
@@ -130,7 +131,7 @@ final class DnsCatalogCache {
         this.mayBlock = mayBlock;
         this.isFailover = isFailover;
         isRemote = local != null;
-        responses = local == null ? new AgentCache(Clock.SYSTEM) : new AgentCache(local.responses);
+        this.responses = responses;
         parsed = local == null ? new BoundedCache<>(MemoryBudget.AUXILIARY.bytes()) : local.parsed;
     }
 
@@ -172,7 +173,14 @@ final class DnsCatalogCache {
         boolean isAny = datacenter.equals(AnyDatacenter.NAME);
         return datacenters.computeIfAbsent(
                 datacenter,
-                name -> new DnsCatalogCache(serverClient.in(name), agent, mayBlock, this, isAny));
+                name ->
+                        new DnsCatalogCache(
+                                serverClient.in(name),
+                                agent,
+                                new AgentCache(responses),
+                                mayBlock,
+                                this,
+                                isAny));
     }
 
     /**

@@ -23,6 +23,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.AgentConfig.Dns;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.Series;
+import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
 import registry.rpc.ServerClient;
 
@@ -48,16 +49,21 @@ final class DnsQueryHandler {
     /**
      * Creates a handler.
      *
+     * @param responses the cache of {@code dns_config.use_cache}
      * @param mayBlock whether the handler may wait for a server or a recursor. If false, it throws
      *     {@link WouldBlockException} instead.
      */
     DnsQueryHandler(
-            AgentConfig config, ServerClient serverClient, Metrics metrics, boolean mayBlock) {
+            AgentConfig config,
+            ServerClient serverClient,
+            Metrics metrics,
+            AgentCache responses,
+            boolean mayBlock) {
         this.config = config.dns();
         this.mayBlock = mayBlock;
         domainQueries = metrics.sample("dns.domain_query");
         ptrQueries = metrics.sample("dns.ptr_query");
-        catalog = new DnsCatalogCache(serverClient, config, mayBlock);
+        catalog = new DnsCatalogCache(serverClient, config, responses, mayBlock);
         recursors =
                 new Recursors(
                         this.config.recursion().servers(),

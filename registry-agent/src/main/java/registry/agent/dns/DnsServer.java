@@ -25,6 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.metrics.Metrics;
+import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.ConnectionLimiter;
@@ -32,6 +33,7 @@ import registry.common.limit.MemoryBudget;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 import registry.common.task.Cancellation;
+import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.rpc.TokenContext;
 
@@ -105,16 +107,21 @@ public final class DnsServer implements AutoCloseable {
         this.config = config;
         this.serverClient = serverClient;
         this.metrics = metrics;
-        this.blockingHandler = new DnsQueryHandler(config, serverClient, metrics, true);
-        this.nonBlockingHandler = new DnsQueryHandler(config, serverClient, metrics, false);
+        createHandlers(config);
+    }
+
+    private void createHandlers(AgentConfig current) {
+        // With a shared cache, a hit does not compete with the queries that wait for a server.
+        var responses = new AgentCache(Clock.SYSTEM);
+        blockingHandler = new DnsQueryHandler(current, serverClient, metrics, responses, true);
+        nonBlockingHandler = new DnsQueryHandler(current, serverClient, metrics, responses, false);
     }
 
     /** Applies {@code dns_config} and the recursors to new queries. */
     public void reload(AgentConfig next) {
         // Keep the handlers if possible, because their caches may be bridging an outage.
         if (!next.dns().equals(blockingHandler.config())) {
-            blockingHandler = new DnsQueryHandler(next, serverClient, metrics, true);
-            nonBlockingHandler = new DnsQueryHandler(next, serverClient, metrics, false);
+            createHandlers(next);
         }
     }
 

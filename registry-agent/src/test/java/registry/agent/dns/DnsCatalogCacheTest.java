@@ -9,10 +9,9 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.agent.config.ConfigLoader;
-import registry.agent.config.ConfigSources;
+import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
-import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.rpc.TokenContext;
 
@@ -63,11 +62,8 @@ class DnsCatalogCacheTest {
     }
 
     private DnsCatalogCache warmCache(boolean isServer, String settings) {
-        var flags = Json.mapper().createObjectNode();
-        flags.put("server", isServer).put("data_dir", "/nonexistent").put("bind_addr", "127.0.0.1");
-        List<String> hcl = List.of("dns_config { " + settings + " }");
-        var sources = new ConfigSources(false, List.of(), "", hcl, flags);
-        var cache = new DnsCatalogCache(servers, ConfigLoader.load(sources).config(), true);
+        var config = DnsQueryHandlerTest.config("dns_config { " + settings + " }", isServer);
+        var cache = new DnsCatalogCache(servers, config, new AgentCache(Clock.SYSTEM), true);
         register("passing");
         assertThat(lookUp(cache, "db")).hasSize(1);
         return cache;

@@ -20,8 +20,10 @@ import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
+import registry.agent.rpc.AgentCache;
 import registry.agent.rpc.DatacenterFailoverClient;
 import registry.api.ApiException;
+import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -125,6 +127,7 @@ class DnsFailoverTest {
                 DnsQueryHandlerTest.config(settings),
                 new DatacenterFailoverClient(servers),
                 DnsQueryHandlerTest.metrics(),
+                new AgentCache(Clock.SYSTEM),
                 true);
     }
 

@@ -38,8 +38,10 @@ import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.metrics.Metrics;
+import registry.agent.rpc.AgentCache;
 import registry.agent.rpc.DatacenterFailoverClient;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -59,13 +61,18 @@ class DnsQueryHandlerTest {
     }
 
     private DnsQueryHandler handler(String settings) {
-        return new DnsQueryHandler(config(settings), catalog, metrics, true);
+        return new DnsQueryHandler(
+                config(settings), catalog, metrics, new AgentCache(Clock.SYSTEM), true);
     }
 
     static AgentConfig config(String settings) {
+        return config(settings, true);
+    }
+
+    static AgentConfig config(String settings, boolean isServer) {
         var flags = Json.mapper().createObjectNode();
-        flags.put("server", true)
-                .put("bootstrap_expect", 1)
+        flags.put("server", isServer)
+                .put("bootstrap_expect", isServer ? 1 : 0)
                 .put("data_dir", "/tmp/no-such-directory")
                 .put("bind_addr", "127.0.0.1")
                 .put("node_name", "n1");
@@ -700,7 +707,11 @@ class DnsQueryHandlerTest {
                     }
                 };
         return new DnsQueryHandler(
-                config(""), new DatacenterFailoverClient(servers), metrics, true);
+                config(""),
+                new DatacenterFailoverClient(servers),
+                metrics,
+                new AgentCache(Clock.SYSTEM),
+                true);
     }
 
     @ParameterizedTest

@@ -43,7 +43,9 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
+import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
+import registry.common.task.Clock;
 import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
@@ -55,6 +57,7 @@ import registry.server.acl.AclEndpoint;
 class DnsServerTest {
     private final List<DnsServer> opened = new ArrayList<>();
     private volatile String token = "";
+    private boolean isServer = true;
 
     @AfterEach
     void close() throws Exception {
@@ -84,7 +87,7 @@ class DnsServerTest {
         String all = "{\"ports\": {\"dns\": " + port + "}" + settings + "}";
         var server =
                 new DnsServer(
-                        DnsQueryHandlerTest.config(all),
+                        DnsQueryHandlerTest.config(all, isServer),
                         catalog,
                         () -> token,
                         DnsQueryHandlerTest.metrics());
@@ -362,6 +365,51 @@ class DnsServerTest {
                     }
                 };
         int port = start(", \"recursors\": [\"127.0.0.1:%d\"]".formatted(other), silent);
+        exhaustCatalogQuota(port, waiting);
+        // Retry, because the kernel drops the query if the flood still fills the receive buffer.
+        await().ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(answers(query(port, false, "b.node.other.", Type.A)))
+                                .containsExactly("10.0.0.2"));
+    }
+
+    @Test
+    void blockedCatalogQueriesDoNotStarveCachedOnes() throws Exception {
+        StubCatalog catalog = catalog();
+        var isReachable = new AtomicBoolean(true);
+        var waiting = new AtomicInteger();
+        var servers =
+                new ServerClient() {
+                    @Override
+                    public ApiResponse call(ServerRequest request) throws InterruptedException {
+                        if (!isReachable.get()) {
+                            waiting.incrementAndGet();
+                            new CountDownLatch(1).await();
+                        }
+                        return catalog.call(request);
+                    }
+
+                    // Ignore the timeout, which would free the quota.
+                    @Override
+                    public ApiResponse call(ServerRequest request, Duration timeout)
+                            throws InterruptedException {
+                        return call(request);
+                    }
+                };
+        isServer = false;
+        int port = start(", \"dns_config\": {\"use_cache\": true}", servers);
+        assertThat(answers(query(port, false, "a.node.consul.", Type.A))).hasSize(1);
+
+        isReachable.set(false);
+        exhaustCatalogQuota(port, waiting);
+
+        await().ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(answers(query(port, false, "a.node.consul.", Type.A)))
+                                .containsExactly("10.0.0.1"));
+    }
+
+    private static void exhaustCatalogQuota(int port, AtomicInteger waiting) throws Exception {
         byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
         var address = new InetSocketAddress("127.0.0.1", port);
         try (var client = new DatagramSocket()) {
@@ -376,11 +424,6 @@ class DnsServerTest {
                                 && waiting.get() == previous.getAndSet(waiting.get());
                     });
         }
-        // Retry, because the kernel drops the query if the flood still fills the receive buffer.
-        await().ignoreExceptions()
-                .untilAsserted(() ->
-                        assertThat(answers(query(port, false, "b.node.other.", Type.A)))
-                                .containsExactly("10.0.0.2"));
     }
 
     /** Servers that never respond, and whose calls have no timeout. */
@@ -431,7 +474,12 @@ class DnsServerTest {
     @Test
     void interruptEndsWaitForAnotherReverseLookup() throws Exception {
         var silent = new SilentServers();
-        var cache = new DnsCatalogCache(silent, DnsQueryHandlerTest.config("{}"), true);
+        var cache =
+                new DnsCatalogCache(
+                        silent,
+                        DnsQueryHandlerTest.config("{}"),
+                        new AgentCache(Clock.SYSTEM),
+                        true);
         Thread first = Thread.startVirtualThread(new FutureTask<>(cache::serviceAddresses));
         silent.awaitCall();
         var second = new FutureTask<>(cache::serviceAddresses);
@@ -462,7 +510,12 @@ class DnsServerTest {
                                 .call(request);
                     }
                 };
-        var cache = new DnsCatalogCache(servers, DnsQueryHandlerTest.config("{}"), true);
+        var cache =
+                new DnsCatalogCache(
+                        servers,
+                        DnsQueryHandlerTest.config("{}"),
+                        new AgentCache(Clock.SYSTEM),
+                        true);
         List<String> tokens = List.of("old", "old", "new");
         var lookups = new ArrayList<Future<Map<String, String>>>();
         for (String secret : tokens) {

@@ -12,8 +12,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
+import registry.agent.rpc.AgentCache;
 import registry.agent.rpc.WanAddressTranslator;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -79,6 +81,7 @@ class WanAddressesTest {
                         DnsQueryHandlerTest.config("{\"translate_wan_addrs\": " + translates + "}"),
                         translates ? new WanAddressTranslator(catalog, "dc1") : catalog,
                         DnsQueryHandlerTest.metrics(),
+                        new AgentCache(Clock.SYSTEM),
                         true);
 
         for (String prefix : List.of("a.node.", "own.service.", "inherited.service.")) {
