@@ -167,6 +167,7 @@ class MigrationCheckTest {
                         "server=true retry_join_wan=[`127.0.0.3`] primary_datacenter=`dc0` acl{enabled=true}",
                         "acl{enable_token_replication=true}",
                         "enable_acl_replication=true",
+                        "acl_replication_token=`a`",
                         "acl{enabled=false}",
                         "datacenter=`dc0`",
                         "server=false"),

@@ -60,6 +60,9 @@ public record CheckDefinition(
                 @JsonAnySetter
                 @JsonAnyGetter
                 Map<String, JsonNode> kindMembers) {
+    /** The longest TTL that does not count as {@linkplain #hasLongTtl long}. */
+    public static final Duration MAX_HEARTBEAT_TTL = Duration.ofMinutes(2);
+
     public CheckDefinition {
         interval = orNull(interval);
         timeout = orNull(timeout);
@@ -120,6 +123,15 @@ public record CheckDefinition(
     public String type() {
         CheckKind kind = CheckKind.of(this, CheckKind.ALL);
         return kind == null ? "" : kind.type();
+    }
+
+    /**
+     * Returns whether this is a TTL check whose TTL exceeds two minutes. Such a check belongs to a
+     * periodic job, which may not report again for hours. A shorter TTL is a heartbeat, and may
+     * identify a primary.
+     */
+    public boolean hasLongTtl() {
+        return type().equals("ttl") && ttl != null && ttl.compareTo(MAX_HEARTBEAT_TTL) > 0;
     }
 
     boolean has(String field) {

@@ -18,12 +18,6 @@ import registry.common.util.Sha256;
  * A local check and its runtime state. Mutable fields are guarded by the {@link LocalTables} lock.
  */
 final class LocalCheck {
-    /**
-     * The longest TTL whose result is discarded after a node failure, so that a former primary does
-     * not return. A longer TTL belongs to a periodic job, which may not report again for hours.
-     */
-    static final Duration MAX_HEARTBEAT_TTL = Duration.ofMinutes(2);
-
     final CheckDefinition definition;
     final LocalState.Source source;
 
@@ -224,8 +218,8 @@ final class LocalCheck {
 
     /**
      * Returns the result with which the check continues if its result is outdated. Returns null if
-     * the result may stay: it is critical, the check is configured to start as passing, or its TTL
-     * exceeds {@link #MAX_HEARTBEAT_TTL}.
+     * the result may stay: it is critical, the check is configured to start as passing, or it has a
+     * {@linkplain CheckDefinition#hasLongTtl long TTL}.
      */
     @Nullable CheckResult insteadOfOutdatedResult() {
         String initial = initialStatus();
@@ -234,7 +228,7 @@ final class LocalCheck {
                         && !definition.type().isEmpty()
                         && !view.status().equals(HealthCheck.CRITICAL)
                         && !initial.equals(HealthCheck.PASSING)
-                        && !hasLongTtl();
+                        && !definition.hasLongTtl();
         return isOutdated ? new CheckResult(initial, HealthCheck.OUTDATED_OUTPUT) : null;
     }
 
@@ -352,11 +346,6 @@ final class LocalCheck {
 
     boolean isTtl() {
         return view.type().equals("ttl");
-    }
-
-    private boolean hasLongTtl() {
-        Duration ttlDuration = definition.ttl();
-        return isTtl() && ttlDuration != null && ttlDuration.compareTo(MAX_HEARTBEAT_TTL) > 0;
     }
 
     boolean isLocalAlias(String node) {

@@ -19,9 +19,6 @@ import registry.api.duration.GoDuration;
  * @param settings the merged settings, including those that the agent ignores
  */
 record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> warnings) {
-    /** A check with at most this TTL receives its next update soon after the switch. */
-    private static final Duration MAX_HEARTBEAT_TTL = Duration.ofMinutes(2);
-
     void run() {
         checkTiming();
         checkHostIdentity();
@@ -99,7 +96,11 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         }
         boolean consulReplicatesTokens =
                 settings.at("/acl/enable_token_replication")
-                        .asBoolean(settings.path("enable_acl_replication").asBoolean());
+                        .asBoolean(
+                                settings.path("enable_acl_replication").asBoolean()
+                                        || !settings.path("acl_replication_token")
+                                                .asText()
+                                                .isEmpty());
         if (!config.wan().primary().isEmpty() && !consulReplicatesTokens) {
             warnings.add(
                     "This secondary datacenter stores all global tokens after the switch, even "
@@ -133,7 +134,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         Duration ttl = check.ttl();
         boolean startsCritical =
                 check.status().isEmpty() || check.status().equals(HealthCheck.CRITICAL);
-        if (startsCritical && ttl != null && ttl.compareTo(MAX_HEARTBEAT_TTL) > 0) {
+        if (startsCritical && ttl != null && check.hasLongTtl()) {
             warnings.add(
                     ("Check \"%s\" has a TTL of %s and starts as critical, because its last result is "
                                     + "not imported. It keeps %s out of DNS until its next update. "

@@ -158,7 +158,7 @@ class CriticalServiceReaperTest {
     @ParameterizedTest
     @ValueSource(strings = {"leave", "reboot", "partition"})
     void outdatedResultStartsNoPeriodButTheEndOfTheTtlDoes(String cause) throws Exception {
-        Duration ttl = LocalCheck.MAX_HEARTBEAT_TTL;
+        Duration ttl = CheckDefinition.MAX_HEARTBEAT_TTL;
         register(service("web", "web", Checks.reaped("beat", ttl, PERIOD)));
         report("passing");
         register(PROXY);
