@@ -41,8 +41,10 @@ final class MemberFindings {
                     .withZone(ZoneOffset.UTC);
 
     /** Unlike {@code registry reload}, it needs no server to verify a token. */
-    private static final String RELOAD_COMMAND =
-            "systemctl reload registry || systemctl reload consul";
+    private static final String RELOAD_COMMAND = "systemctl reload registry";
+
+    private static final Advice RELOAD_MIGRATED_HOST =
+            new Advice("On a host that was migrated from Consul", "systemctl reload consul");
 
     private MemberFindings() {}
 
@@ -105,13 +107,15 @@ final class MemberFindings {
                                 HealthMessages.systemdAdvice(
                                         "Add a new CA certificate to ca_file or ca_path, and reload every agent with SIGHUP",
                                         RELOAD_COMMAND),
+                                RELOAD_MIGRATED_HOST,
                                 new Advice(
                                         "Then replace the agent certificates with ones signed by the new CA, and reload again",
                                         ""))
                         : List.of(
                                 HealthMessages.systemdAdvice(
                                         "Replace the certificate files, and reload the agent on each node with SIGHUP",
-                                        RELOAD_COMMAND));
+                                        RELOAD_COMMAND),
+                                RELOAD_MIGRATED_HOST);
         Problem problem =
                 Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, detail)
                         .withId("certificate_expiry:" + (isCa ? "ca" : "agent"))

@@ -186,7 +186,7 @@ class WorseningProblemTest {
         assertThat(messages).hasSize(2);
         assertThat(messages.getLast())
                 .startsWith("[DEGRADED] TLS certificates on server1 have expired")
-                .contains("systemctl reload registry || systemctl reload consul");
+                .contains("systemctl reload registry", "systemctl reload consul");
     }
 
     @Test
