@@ -58,7 +58,7 @@ SYNC_TIMEOUT_SECONDS = 10
 class Side:
     """A running Consul or registry: either one server, or a server and a client agent."""
 
-    def __init__(self, executable, network, directory, client):
+    def __init__(self, executable, network, directory, client, is_consul):
         self.address = network + '.1'
         self.ids = []
         self.index = '0'
@@ -66,10 +66,10 @@ class Side:
         self.log = os.path.join(directory, 'log')
         if client:
             self.start(executable, directory, 's1', network + '.2', server=True, bootstrap_expect=1)
-            self.start(executable, directory, 'n1', self.address, retry_join=[network + '.2'])
+            self.start(executable, directory, 'n1', self.address, retry_join=[network + '.2'], retry_interval='1s')
         else:
             self.start(executable, directory, 'n1', self.address, server=True, bootstrap_expect=1)
-        self.await_ready()
+        self.await_ready(is_consul)
 
     def start(self, executable, directory, node, address, **settings):
         config = {
@@ -98,12 +98,17 @@ class Side:
         with open(self.log, 'a') as log:
             return subprocess.Popen(command, stdout=log, stderr=log)
 
-    def await_ready(self):
+    def await_ready(self, is_consul):
+        """Waits until the agents serve requests. Restarts a Consul agent that exits before then, as its systemd unit would.
+
+        Consul 1.7.3 can panic at startup (https://github.com/hashicorp/consul/issues/7955). It also exits if its DNS or HTTP server
+        takes more than a second to start.
+        """
         deadline = time.monotonic() + 120
         while time.monotonic() < deadline:
-            # A Consul 1.7.3 client agent can panic at startup with exit status 2. Restart it.
-            self.processes = [self.run(each.args) if each.poll() == 2 else each for each in self.processes]
-            if not self.is_alive():
+            if is_consul:
+                self.processes = [each if each.poll() is None else self.run(each.args) for each in self.processes]
+            elif not self.is_alive():
                 break
             try:
                 if b'"passing"' in self.call('GET', '/v1/health/node/n1')[2]:
@@ -111,7 +116,9 @@ class Side:
             except OSError:
                 pass
             time.sleep(0.05)
-        sys.exit('an agent failed to start:\n' + open(self.log).read()[-3000:])
+        # The summary of a test run shows only the first lines of this message.
+        statuses = [each.poll() for each in self.processes]
+        sys.exit('an agent failed to start: exit statuses %s\n%s' % (statuses, ''.join(open(self.log).readlines()[-15:])))
 
     def create_tokens(self):
         for token, rules in zip(TOKENS, RULES):
@@ -726,7 +733,7 @@ def main():
     try:
         for executable, network in (arguments.consul, one), (arguments.registry, other):
             os.mkdir(os.path.join(directory, network))
-            sides.append(Side(executable, network, os.path.join(directory, network), arguments.client))
+            sides.append(Side(executable, network, os.path.join(directory, network), arguments.client, is_consul=network == one))
         comparison = Comparison(*sides, allowed)
         for name, sequence in sequences(arguments):
             count += 1

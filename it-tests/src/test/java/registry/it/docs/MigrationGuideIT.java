@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -318,13 +319,16 @@ final class MigrationGuideIT {
 
     /**
      * Waits until Consul is ready on a node. A client agent of Consul 1.7.3 with ACLs can <a
-     * href="https://github.com/hashicorp/consul/issues/7955">panic at startup</a>. This method then
-     * restarts it, as its systemd unit would.
+     * href="https://github.com/hashicorp/consul/issues/7955">panic at startup</a>. Any Consul agent
+     * exits if its DNS or HTTP server takes more than a second to start. This method then restarts
+     * the agent, as its systemd unit would.
      */
     private static void awaitConsul(Node node) {
         AgentProcess agent = node.agent();
         await().until(() -> !agent.isAlive() || agent.isReady());
-        if (!agent.isAlive() && agent.logTail().contains("router.(*Manager).checkServers")) {
+        if (!agent.isAlive()
+                && Stream.of("router.(*Manager).checkServers", "agent: timeout starting")
+                        .anyMatch(agent.logTail()::contains)) {
             node.spawn();
             awaitConsul(node);
         } else {
