@@ -2475,7 +2475,7 @@ paths:
       operationId: aclBootstrap
       tags: [acl]
       summary: Bootstrap the ACL system
-      description: Creates the first management token. The request's token is ignored. Further requests to this endpoint are denied until you reset the ACL bootstrap.
+      description: Creates the first management token. The request's token is ignored. Once the datacenter has received a management token or a replicated or imported ACL object, the request is denied until you reset the ACL bootstrap.
       requestBody:
         content:
           application/json:

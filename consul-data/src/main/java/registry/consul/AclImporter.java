@@ -126,7 +126,12 @@ final class AclImporter {
                         }
                     });
         }
-        return all(ops);
+        // Even built-in objects count: Consul may have replicated them, or its management tokens
+        // may have been deleted.
+        return tx -> {
+            AclTables.markBootstrapped(tx);
+            return all(ops).apply(tx);
+        };
     }
 
     private static Op<?> token(ObjectNode row) throws IOException {
@@ -146,7 +151,6 @@ final class AclImporter {
         row.put("ExpirationTime", decodeTime(row.path("ExpirationTime")));
         AclToken token = ConsulStructMapper.record(row, AclToken.class);
         ops.add(tx -> {
-            AclTables.markBootstrapped(tx);
             // A snapshot can contain a legacy token from before it received its AccessorID.
             AclToken previous = AclTables.bySecret(tx, token.secretId());
             if (previous != null && previous.accessorId().isEmpty()) {

@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.PermissionProbes.ALL;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -519,7 +521,7 @@ class PermissionsTest {
     }
 
     @Test
-    void everyRouteRequiresExactlyItsPermissions() {
+    void everyRouteRequiresExactlyItsPermissions() throws IOException {
         var covered = new TreeSet<String>();
         var offered = new TreeSet<String>();
         var failures = new ArrayList<String>();
@@ -529,6 +531,10 @@ class PermissionsTest {
                 // Use a new server each time, because a granted request changes the state.
                 try (var test = filledServer()) {
                     Case testCase = cases().get(i);
+                    if (testCase.method().equals("PUT /v1/acl/bootstrap")) {
+                        String resetIndex = String.valueOf(test.state().index("acl-bootstrap"));
+                        Files.writeString(directory.resolve("acl-bootstrap-reset"), resetIndex);
+                    }
                     covered.add(testCase.method());
                     offered.addAll(test.server.handlers().names());
                     checkDenied(test, testCase, failures);

@@ -281,6 +281,10 @@ public record AclEndpoint(
                     "ACLs must be bootstrapped in the primary datacenter "
                             + activeReplicator.status().sourceDatacenter());
         }
+        if (isInitialManagementPending(state)) {
+            // The request is retried until the leader task of AclFeature has created the token.
+            throw ApiException.noLeader();
+        }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
         AclOp.Bootstrap op = parser().bootstrap(request, resetFile);
         // Anyone can call this route without a token, so check the request before proposing it.
@@ -299,6 +303,13 @@ public record AclEndpoint(
             }
         }
         return ApiResponse.json(request, token.put("ID", token.path("SecretID").asText()));
+    }
+
+    private boolean isInitialManagementPending(State state) {
+        String secret = config.initialManagement();
+        return !secret.isEmpty()
+                && state.index(AclTables.BOOTSTRAP) == 0
+                && !AclTables.isSecretInUse(state, secret);
     }
 
     private void requireEnabledOnAllServers() {

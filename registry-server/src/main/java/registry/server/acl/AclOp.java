@@ -49,7 +49,6 @@ public sealed interface AclOp<T> extends Op<T> {
             }
             if (management != null && !AclTables.isSecretInUse(tx, management.secretId())) {
                 AclTables.put(tx, management, 0);
-                AclTables.markBootstrapped(tx);
             }
             return true;
         }
@@ -59,7 +58,7 @@ public sealed interface AclOp<T> extends Op<T> {
      * A command that creates the first management token and returns it.
      *
      * @param reset the index in the bootstrap reset file, or 0 if there is no such file. A nonzero
-     *     value must equal the index of the last bootstrap.
+     *     value must equal the {@linkplain AclTables#BOOTSTRAP reset index}.
      */
     record Bootstrap(AclToken token, long reset) implements AclOp<String> {
         /** Throws an {@link ApiException} if the state does not allow this bootstrap. */

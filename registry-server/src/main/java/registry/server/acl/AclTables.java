@@ -50,8 +50,8 @@ public final class AclTables {
                                     .toList()));
 
     /**
-     * The key under which the Raft index of the last ACL bootstrap is stored. That index is 0
-     * before the first bootstrap.
+     * The key of the reset index, which is 0 until {@link #markBootstrapped}. The key contains no
+     * slash, so it survives the restore of a snapshot that lacks it.
      */
     static final String BOOTSTRAP = "acl-bootstrap";
 
@@ -261,7 +261,17 @@ public final class AclTables {
                 AclObjects.prepareForStorage(tx, token, before == null ? null : before.token());
         tx.put(TOKENS, new StoredToken(stored, deadline));
         bumpIndexes(tx, TOKENS);
+        if (!isUnprivilegedAnonymous(token)) {
+            markBootstrapped(tx);
+        }
         return stored;
+    }
+
+    /** Returns whether a token is the anonymous token and has neither grants nor roles. */
+    static boolean isUnprivilegedAnonymous(AclToken token) {
+        return token.accessorId().equals(Authorizer.ANONYMOUS)
+                && token.grants().equals(AclGrants.NONE)
+                && token.roles().isEmpty();
     }
 
     /**
@@ -277,7 +287,16 @@ public final class AclTables {
 
     /**
      * Marks the ACL system as bootstrapped, unless it already is. After that, a bootstrap request
-     * succeeds only if an operator has created the bootstrap reset file.
+     * succeeds only if an operator has created the bootstrap reset file. Nothing removes the mark.
+     *
+     * <p>The mark is set when the state receives one of the following:
+     *
+     * <ul>
+     *   <li>Any token except the unprivileged anonymous token, which every leader creates. Its
+     *       permissions do not matter, because a change to a policy or role can make it a
+     *       management token later.
+     *   <li>Any replicated or imported token, policy or role.
+     * </ul>
      */
     public static void markBootstrapped(Tx tx) {
         if (tx.index(BOOTSTRAP) == 0) {

@@ -95,6 +95,7 @@ public final class ReplicatedAclTable {
     static void recordReplica(Tx tx, TableDef<?> table, String id, String source, String cluster) {
         String stored = Objects.requireNonNull(hash(tx.get(table, id)));
         tx.put(REPLICAS, new Copied(key(table, id), source, stored, cluster));
+        AclTables.markBootstrapped(tx);
     }
 
     /**
@@ -266,8 +267,7 @@ public final class ReplicatedAclTable {
          */
         private boolean isUnmodifiedAnonymousToken(String id) {
             return id.equals(Authorizer.ANONYMOUS)
-                    && AclTables.anonymous(local).grants().equals(AclGrants.NONE)
-                    && AclTables.anonymous(local).roles().isEmpty();
+                    && AclTables.isUnprivilegedAnonymous(AclTables.anonymous(local));
         }
 
         List<String> conflicts() {

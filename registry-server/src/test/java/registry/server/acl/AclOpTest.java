@@ -63,7 +63,17 @@ final class AclOpTest {
         assertThat(row.deadline()).isEqualTo(1_005);
         assertThat(tx.indexes())
                 .isEqualTo(
-                        Map.of("acl", 7L, "acl-policies", 7L, "acl-roles", 7L, "acl-tokens", 7L));
+                        Map.of(
+                                "acl",
+                                7L,
+                                "acl-bootstrap",
+                                7L,
+                                "acl-policies",
+                                7L,
+                                "acl-roles",
+                                7L,
+                                "acl-tokens",
+                                7L));
     }
 
     /**

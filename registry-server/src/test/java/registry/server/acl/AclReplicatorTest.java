@@ -3,8 +3,10 @@ package registry.server.acl;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -39,6 +41,8 @@ import registry.server.fsm.Fsm;
 import registry.server.kv.KvEndpoint;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.TokenResolver;
+import registry.server.snapshot.Archives;
+import registry.server.snapshot.RestoreUploader;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateStore;
@@ -189,6 +193,24 @@ final class AclReplicatorTest {
                                     () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of())))
                     .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
         }
+    }
+
+    @Test
+    void bootstrapNeedsResetFileAfterReplicationIsDisabled() throws Exception {
+        startReplication();
+        await().until(() -> mayRead(ROOT));
+        byte[] replicated = Archives.of(secondary.state(), Fsm.TABLES);
+        secondary.close();
+        secondary = server(dataDir, "");
+        new RestoreUploader(secondary.server.privilegedClient())
+                .run(new ByteArrayInputStream(replicated));
+
+        Supplier<JsonNode> bootstrap = () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of());
+        String denial = assertThrows(ApiException.class, bootstrap::get).text();
+        assertThat(denial).contains("no longer allowed");
+
+        Files.writeString(dataDir.resolve("acl-bootstrap-reset"), denial.replaceAll("\\D", ""));
+        assertThat(mayRead(bootstrap.get().path("SecretID").asText())).isTrue();
     }
 
     /**

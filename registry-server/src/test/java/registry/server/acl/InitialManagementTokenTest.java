@@ -1,12 +1,15 @@
 package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -16,10 +19,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.identity.MembershipView;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogTable;
@@ -27,6 +32,8 @@ import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.snapshot.Archives;
 import registry.server.snapshot.RestoreUploader;
+import registry.server.state.State;
+import registry.server.state.StateCodec;
 
 @Isolated
 class InitialManagementTokenTest {
@@ -77,6 +84,41 @@ class InitialManagementTokenTest {
                 .map(ILoggingEvent::getFormattedMessage)
                 .hasSize(3)
                 .allMatch(line -> line.contains("initial_management") && !line.contains(SECRET));
+    }
+
+    @Test
+    void bootstrapWaitsForTheTokenAndThenNeedsTheResetFile() throws Exception {
+        // The leader creates the token once per term. Emptying the state afterward makes it behave
+        // like the leader of a new cluster that has not yet run its tasks.
+        runLeaderTasks();
+        var empty = new ByteArrayOutputStream();
+        new StateCodec(Fsm.TABLES).write(State.empty(), empty);
+        synchronized (test.consensus) {
+            test.consensus.applier().load(new ByteArrayInputStream(empty.toByteArray()));
+        }
+        assertThat(rejectedBootstrap().kind()).isEqualTo(ApiException.Kind.NO_LEADER);
+
+        test.consensus.depose();
+        test.consensus.elect();
+        ApiException denial =
+                awaitWakeUp()
+                        .until(
+                                this::rejectedBootstrap,
+                                e -> e.kind() != ApiException.Kind.NO_LEADER);
+        assertThat(AclTables.bySecret(test.state(), SECRET)).isNotNull();
+
+        deleteToken();
+        assertThat(rejectedBootstrap()).hasMessage(denial.text());
+        Files.writeString(dir.resolve("acl-bootstrap-reset"), denial.text().replaceAll("\\D", ""));
+        assertThat(TokenContext.as(bootstrap(), () -> test.put("key", "value"))).isTrue();
+    }
+
+    private ApiException rejectedBootstrap() {
+        return assertThrows(ApiException.class, this::bootstrap);
+    }
+
+    private String bootstrap() {
+        return test.write("PUT /v1/acl/bootstrap", "", Map.of()).path("SecretID").asText();
     }
 
     /** Waits for the token, deletes it, and verifies that it stays deleted. */
