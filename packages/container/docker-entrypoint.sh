@@ -49,15 +49,23 @@ exec_unprivileged() {
     exec setpriv --reuid "$uid" --regid "$gid" --clear-groups "$@"
 }
 
+# Succeeds if the path $1 leads through a symbolic link of the unprivileged user. Root must not follow such a link,
+# because a compromised agent could point it at any directory.
+has_untrusted_link() {
+    namei --owners -- "$1" 2>/dev/null | grep -q "^ *l $(id -nu "$uid" 2>/dev/null || echo "$uid") "
+}
+
 # Makes the mounted directories usable by the unprivileged user. Failures are not fatal here, because some file systems
 # reject chown but allow access anyway. check_data_dir reports the problems that remain.
 fix_ownership() {
-    mkdir -p "$data_dir" || true
-    if [ -n "$(find -H "$data_dir" ! -user "$uid" -print -quit 2>/dev/null)" ]; then
-        chown -R "$uid:$gid" "$data_dir/" || true
+    if ! has_untrusted_link "$data_dir"; then
+        mkdir -p "$data_dir" || true
+        if [ -n "$(find -H "$data_dir" ! -user "$uid" -print -quit 2>/dev/null)" ]; then
+            chown -R "$uid:$gid" "$data_dir/" || true
+        fi
     fi
     # The configuration directory often belongs to a user of the host, so it keeps its owner if it is readable.
-    if [ -d "$config_dir" ] && ! as_unprivileged_user ls "$config_dir" >/dev/null 2>&1; then
+    if [ -d "$config_dir" ] && ! has_untrusted_link "$config_dir" && ! as_unprivileged_user ls "$config_dir" >/dev/null 2>&1; then
         chown "$uid:$gid" "$config_dir" || true
     fi
 }

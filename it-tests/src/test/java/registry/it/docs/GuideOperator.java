@@ -227,6 +227,7 @@ final class GuideOperator {
         replacements.put("10.0.0.1", node.address());
         replacements.put("localhost:8500", node.agent().http());
         replacements.put("-R registry:", "-R $(id -u)");
+        replacements.put("runuser -u registry -- ", "");
         replacements.put("-o registry -g registry", "-o $(id -u)");
         replacements.put("journalctl -u registry", "cat agent.log");
         replacements.putAll(placeholders);

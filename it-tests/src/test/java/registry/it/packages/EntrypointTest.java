@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
@@ -15,6 +16,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
@@ -229,6 +232,38 @@ class EntrypointTest {
         setMode(config, "rwx------");
         commandLine("agent");
         assertThat(owner(config)).isEqualTo(100);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "CONSUL_CONFIG_DIR, link",
+        "CONSUL_DATA_DIR, link",
+        "CONSUL_CONFIG_DIR, link/inner/",
+        "CONSUL_DATA_DIR, link/inner/",
+        "CONSUL_CONFIG_DIR, link-to-link",
+        "CONSUL_DATA_DIR, link-to-link"
+    })
+    void changesOwnerThroughLinkUnlessAgentOwnsLink(String variable, String path)
+            throws IOException {
+        requireRoot();
+        Path disk = Files.createDirectories(directory.resolve("disk/inner")).getParent();
+        Path link = Files.createSymbolicLink(directory.resolve("link"), disk);
+        Files.createSymbolicLink(directory.resolve("link-to-link"), link);
+        Path target = directory.resolve(path);
+        setMode(target, "rwx------");
+        environment.put(variable, directory + "/" + path);
+
+        // The first user has a name, and the second has none.
+        for (int uid : List.of(65534, 54321)) {
+            environment.put("CONSUL_UID", String.valueOf(uid));
+            Files.setAttribute(link, "unix:uid", uid, LinkOption.NOFOLLOW_LINKS);
+            run("agent");
+            assertThat(owner(target)).isEqualTo(0);
+        }
+
+        Files.setAttribute(link, "unix:uid", 0, LinkOption.NOFOLLOW_LINKS);
+        commandLine("agent");
+        assertThat(owner(target)).isEqualTo(54321);
     }
 
     @Test
