@@ -130,11 +130,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      *     not known yet
      */
     private Transport transport(String datacenter) {
-        String name =
-                datacenter.isEmpty()
-                        ? ""
-                        : "server.%s.%s".formatted(datacenter, config.dns().domain());
-        return new Transport(() -> "", tls == null ? null : tls.forServerName(name), keys);
+        return new Transport(
+                () -> "",
+                tls == null ? null : tls.forDatacenter(datacenter, config.dns().domain()),
+                keys);
     }
 
     /**

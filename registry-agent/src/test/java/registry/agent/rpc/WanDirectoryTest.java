@@ -29,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigException;
@@ -46,11 +47,13 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.rpc.transport.Transport;
+import registry.rpc.transport.TransportTls;
 import registry.server.ServerRoutes;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 import registry.server.kv.KvEndpoint;
 import registry.server.rpc.LeaderForwarder;
+import registry.testsupport.OpenSsl;
 
 /** Tests federation between servers of several datacenters over real connections. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -61,6 +64,7 @@ class WanDirectoryTest {
     private final List<AutoCloseable> opened = new ArrayList<>();
 
     private Keyring keys = Keyring.off();
+    private TransportTls siteTls;
 
     private <T extends AutoCloseable> T closeLater(T resource) {
         opened.add(resource);
@@ -96,7 +100,7 @@ class WanDirectoryTest {
         final HeldReads held = new HeldReads();
         volatile List<String> otherVoters = List.of();
         volatile boolean hasQuorum = true;
-        private final Transport transport = new Transport(() -> datacenter(), null, keys);
+        private final Transport transport = new Transport(() -> datacenter(), siteTls, keys);
         private final LeaderForwarder rpc;
         private final InetSocketAddress at;
 
@@ -392,6 +396,61 @@ class WanDirectoryTest {
         remote.close();
 
         assertThatThrownBy(() -> read(client)).hasMessageStartingWith("Remote DC has no server");
+    }
+
+    @ParameterizedTest
+    @Tag("verify")
+    @CsvSource({
+        "server.dc2.consul, dc2, true,  true",
+        "*.dc2.consul,      dc2, true,  true",
+        "client.dc1.consul, dc2, false, true",
+        "client.dc1.consul, any, true,  false",
+        "client.dc1.consul, dc1, true,  false",
+        "client.dc1.consul, '',  true,  false",
+        "client.dc2.consul, dc2, true,  false",
+        "server.dc1.consul, dc2, true,  false",
+        "server.dc2.other,  dc2, true,  false"
+    })
+    void discoversOnlyDatacenterThatCertificateCovers(
+            String name,
+            String announced,
+            boolean verifiesHostname,
+            boolean isAccepted,
+            @TempDir Path directory)
+            throws Exception {
+        var openSsl = new OpenSsl(directory);
+        openSsl.issue("ca", "ca", "/CN=Root", OpenSsl.CA);
+        openSsl.issue("peer", "ca", "/CN=Peer", "subjectAltName=DNS:" + name);
+        int port = reservePort();
+        AgentConfig config =
+                config(
+                        """
+                        "ca_file": "%s/ca.pem", "cert_file": "%<s/peer.pem", "key_file": "%<s/peer.key",
+                        "verify_outgoing": true, "verify_server_hostname": %b,
+                        "retry_interval_wan": "1h", "retry_join_wan": ["127.0.0.1:%d"]
+                        """
+                                .formatted(directory, verifiesHostname, port));
+        siteTls = new TransportTls(config.rpcTls());
+        var remote = new Site(announced, port, Datacenters.NONE);
+        var datacenters = closeLater(new WanDirectory(config, siteTls, keys));
+        datacenters.start();
+
+        if (!isAccepted) {
+            String cause = "is not valid for server.%s.consul".formatted(announced);
+            await().until(() ->
+                    datacenters.discoveryError() == null
+                            || datacenters.warning().orElse("").contains(cause));
+            assertThat(datacenters.names()).isEmpty();
+            assertThatThrownBy(() -> datacenters.in(announced)).hasMessageContaining(cause);
+
+            remote.close();
+            openSsl.issue("peer", "ca", "/CN=Peer", "subjectAltName=DNS:server.dc2.consul");
+            siteTls = new TransportTls(config.rpcTls());
+            new Site("dc2", port, Datacenters.NONE);
+        }
+        await().until(() -> aliveCount(datacenters) == 1);
+        assertThat(datacenters.names()).containsExactly("dc2");
+        assertThat(datacenters.warning()).isEmpty();
     }
 
     @Test

@@ -193,6 +193,9 @@ public final class PeerDialer implements AutoCloseable {
                                 + "address="
                                 + remoteAddress);
             }
+            if (tls != null && stream.tls() != null) {
+                tls.verifyAnnouncedDatacenter(stream.tls(), peerHandshake);
+            }
             PeerConnection connection =
                     connections.start(peerHandshake, protocol, stream, null, this::wake, _ -> {});
             started = true;

@@ -45,11 +45,17 @@ public final class TransportTls {
 
     private static final Logger log = LoggerFactory.getLogger(TransportTls.class);
 
-    /** The current settings, shared with the instances that {@link #forServerName} returns. */
+    /** The current settings, shared with the instances that {@link #forDatacenter} returns. */
     private final AtomicReference<Current> current;
 
-    /** The name that replaces the configured server name, or null if there is none. */
-    private final @Nullable String expectedName;
+    /** The datacenter that outgoing connections lead to, or null for the local one. */
+    private final @Nullable Remote remote;
+
+    private record Remote(String datacenter, String domain) {
+        String serverName(String datacenter) {
+            return "server.%s.%s".formatted(datacenter, domain);
+        }
+    }
 
     private record Current(Config config, TlsFiles.Loaded loaded, List<String> suites) {
         static Current of(Config config, TlsFiles.Loaded loaded) throws IOException {
@@ -121,19 +127,20 @@ public final class TransportTls {
         this(new AtomicReference<>(Current.of(config, config.files().load(trust))), null);
     }
 
-    private TransportTls(AtomicReference<Current> current, @Nullable String expectedName) {
+    private TransportTls(AtomicReference<Current> current, @Nullable Remote remote) {
         this.current = current;
-        this.expectedName = expectedName;
+        this.remote = remote;
     }
 
     /**
-     * Returns an instance that shares these certificates but expects a different server name. The
-     * name is ignored if hostname verification is disabled.
+     * Returns an instance that shares these certificates but expects the server name {@code
+     * server.DATACENTER.DOMAIN}. The name is ignored if hostname verification is disabled.
      *
-     * @param name the expected server name, or an empty string to accept any name
+     * @param datacenter the expected datacenter, or an empty string for the one that the peer
+     *     announces
      */
-    public TransportTls forServerName(String name) {
-        return new TransportTls(current, name);
+    public TransportTls forDatacenter(String datacenter, String domain) {
+        return new TransportTls(current, new Remote(datacenter, domain));
     }
 
     /**
@@ -152,7 +159,10 @@ public final class TransportTls {
 
     private String serverName() {
         String configured = config().serverName;
-        return expectedName == null || configured.isEmpty() ? configured : expectedName;
+        if (remote == null || configured.isEmpty()) {
+            return configured;
+        }
+        return remote.datacenter.isEmpty() ? "" : remote.serverName(remote.datacenter);
     }
 
     private String[] suites() {
@@ -293,6 +303,24 @@ public final class TransportTls {
                     "TLS handshake failed: the peer's certificate is not valid for " + serverName);
         }
         return socket;
+    }
+
+    /**
+     * Rejects a dialed peer whose certificate does not cover the datacenter in its handshake. Does
+     * nothing within a datacenter, or if hostname verification is disabled.
+     */
+    void verifyAnnouncedDatacenter(SSLSocket peer, PeerHandshake handshake)
+            throws HandshakeRejectedException {
+        if (remote == null || config().serverName.isEmpty()) {
+            return;
+        }
+        String name = remote.serverName(handshake.from());
+        if (!hasName(peer, name)) {
+            throw new HandshakeRejectedException(
+                    ("the peer's certificate does not cover its datacenter: it is not valid for %s; "
+                                    + "check datacenter and cert_file on %s")
+                            .formatted(name, peer.getInetAddress().getHostAddress()));
+        }
     }
 
     /** Classifies the certificate that an incoming peer presented, if any. */
