@@ -10,7 +10,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Flags;
-import org.xbill.DNS.Header;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.Opcode;
@@ -97,28 +96,28 @@ final class DnsQueryHandler {
      */
     byte @Nullable [] answer(byte[] packet, boolean tcp, DnsPeer client) {
         long startNanos = System.nanoTime();
-        Message query;
+        DnsPacket parsed;
         try {
-            query = parse(packet);
+            parsed = new DnsPacket(packet);
         } catch (IOException | RuntimeException e) {
             return null;
         }
+        Message query = parsed.summary();
         Record question = query.getQuestion();
-        if (query.getHeader().getFlag(Flags.QR) || question == null) {
+        if (query.getHeader().getFlag(Flags.QR) || parsed.recordCount() > MAX_QUERY_RECORDS) {
             return null;
         }
         ResponseTruncator sizeLimit =
                 tcp
                         ? ResponseTruncator.tcp(question.getType())
                         : ResponseTruncator.udp(query, packet.length, client, config);
-        if (query.getHeader().getOpcode() != Opcode.QUERY
-                || query.getHeader().getCount(Section.QUESTION) != 1) {
+        if (query.getHeader().getOpcode() != Opcode.QUERY || parsed.questionCount() != 1) {
             return sizeLimit.encode(query, new ResponseBuilder(Rcode.NOTIMP, false), config);
         }
         try {
             AuthoritativeAnswers zone = zoneOf(question.getName());
             if (zone == null) {
-                return answerOutsideZones(query, question, tcp, sizeLimit, client);
+                return answerOutsideZones(parsed, question, tcp, sizeLimit, client);
             }
             var lookup =
                     new AuthoritativeAnswers.Lookup(
@@ -140,33 +139,14 @@ final class DnsQueryHandler {
     }
 
     /**
-     * Parses a query, or throws if its header declares too many records. A legitimate query has
-     * only a few records. A crafted query with thousands of names and long chains of compression
-     * pointers would take a second to parse.
-     */
-    private static Message parse(byte[] packet) throws IOException {
-        var header = new Header(packet);
-        int records =
-                header.getCount(Section.QUESTION)
-                        + header.getCount(Section.ANSWER)
-                        + header.getCount(Section.AUTHORITY)
-                        + header.getCount(Section.ADDITIONAL);
-        if (records > MAX_QUERY_RECORDS) {
-            throw new IOException(
-                    "the DNS query contains too many records (%d > %d)"
-                            .formatted(records, MAX_QUERY_RECORDS));
-        }
-        return new Message(packet);
-    }
-
-    /**
      * Returns the SERVFAIL response for a query that caused an unexpected exception, or null if the
      * query cannot be parsed.
      */
     byte @Nullable [] serverFailure(byte[] packet) {
         try {
             var failed = new ResponseBuilder(Rcode.SERVFAIL, false);
-            return ResponseTruncator.tcp(Type.A).encode(parse(packet), failed, config);
+            return ResponseTruncator.tcp(Type.A)
+                    .encode(new DnsPacket(packet).summary(), failed, config);
         } catch (IOException | RuntimeException e) {
             return null;
         }
@@ -181,11 +161,12 @@ final class DnsQueryHandler {
     }
 
     private byte[] answerOutsideZones(
-            Message query,
+            DnsPacket packet,
             Record question,
             boolean tcp,
             ResponseTruncator sizeLimit,
             DnsPeer client) {
+        Message query = packet.summary();
         DnsNames.Reverse reverse = DnsNames.reverse(DnsNames.labels(question.getName()));
         ResponseBuilder localResponse;
         try {
@@ -198,9 +179,10 @@ final class DnsQueryHandler {
             return sizeLimit.encode(query, localResponse, config);
         }
         if (recursors.isConfigured()) {
-            Message answer = forward(query, tcp, client);
-            if (answer != null && (localResponse == null || answer.getRcode() != Rcode.NXDOMAIN)) {
-                return answer.toWire(sizeLimit.maxBytes());
+            DnsPacket answer = forward(packet, tcp, client);
+            if (answer != null
+                    && (localResponse == null || answer.summary().getRcode() != Rcode.NXDOMAIN)) {
+                return answer.responseTo(query, sizeLimit.maxBytes());
             }
         }
         if (localResponse == null) {
@@ -297,11 +279,17 @@ final class DnsQueryHandler {
             return List.of();
         }
         Message query = Message.newQuery(Record.newRecord(host, type, DClass.IN));
-        Message answer = forward(query, false, lookup.client());
-        return answer == null ? List.of() : answer.getSection(Section.ANSWER);
+        try {
+            // Over UDP and without EDNS, the response has at most 512 bytes.
+            DnsPacket answer = forward(new DnsPacket(query.toWire()), false, lookup.client());
+            return answer == null ? List.of() : answer.decodeFully().getSection(Section.ANSWER);
+        } catch (IOException e) {
+            log.debug("failed to resolve host name: name={} error=\"{}\"", host, e.toString());
+            return List.of();
+        }
     }
 
-    private @Nullable Message forward(Message query, boolean tcp, DnsPeer client) {
+    private @Nullable DnsPacket forward(DnsPacket query, boolean tcp, DnsPeer client) {
         if (!mayBlock) {
             throw WouldBlockException.SLOW_QUERY;
         }

@@ -22,13 +22,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.xbill.DNS.Flags;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.OPTRecord;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
-import org.xbill.DNS.Section;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.os.FileDescriptorLimit;
 
@@ -54,9 +52,9 @@ final class Recursors {
     private final List<InetSocketAddress> addresses;
     private final boolean randomOrder;
     private final Duration timeout;
-    private final Map<Question, CompletableFuture<@Nullable Message>> pending =
+    private final Map<Question, CompletableFuture<@Nullable DnsPacket>> pending =
             new ConcurrentHashMap<>();
-    private final ConnectionLimiter<CompletableFuture<@Nullable Message>> limit =
+    private final ConnectionLimiter<CompletableFuture<@Nullable DnsPacket>> limit =
             new ConnectionLimiter<>(
                     MAX_PENDING_QUERIES, Integer.MAX_VALUE, waiting -> waiting.complete(null));
 
@@ -92,19 +90,19 @@ final class Recursors {
     }
 
     /**
-     * Tries the recursors in turn and returns the first usable response, rewritten to carry the ID
-     * and question of {@code query}. Returns null if all recursors fail, if the query is dropped
-     * because too many are pending, or if the thread is interrupted. This method blocks.
+     * Tries the recursors in turn and returns the first usable response. Returns null if all
+     * recursors fail, if the query is dropped because too many are pending, or if the thread is
+     * interrupted. This method blocks.
      *
      * <p>A query that is identical to a pending one is not forwarded again, but waits for the same
      * response. This also breaks forwarding loops: if a recursor sends the query back to this
      * agent, the first attempt times out and the next recursor is tried.
      */
-    @Nullable Message resolve(Message query, boolean tcp, InetAddress client) {
-        var question = Question.of(query, tcp);
-        var ownResult = new CompletableFuture<@Nullable Message>();
-        CompletableFuture<@Nullable Message> existing = pending.putIfAbsent(question, ownResult);
-        CompletableFuture<@Nullable Message> answer =
+    @Nullable DnsPacket resolve(DnsPacket query, boolean tcp, InetAddress client) {
+        var question = Question.of(query.summary(), tcp);
+        var ownResult = new CompletableFuture<@Nullable DnsPacket>();
+        CompletableFuture<@Nullable DnsPacket> existing = pending.putIfAbsent(question, ownResult);
+        CompletableFuture<@Nullable DnsPacket> answer =
                 existing == null ? ownResult : existing.copy();
         answer.completeOnTimeout(
                 null, timeout.toMillis() * addresses.size() + 100, TimeUnit.MILLISECONDS);
@@ -113,7 +111,7 @@ final class Recursors {
             if (existing == null) {
                 ownResult.complete(queryInOrder(query, tcp, ownResult));
             }
-            return copyForQuery(answer.get(), query);
+            return answer.get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return null;
@@ -126,32 +124,21 @@ final class Recursors {
         }
     }
 
-    private static @Nullable Message copyForQuery(@Nullable Message answer, Message query) {
-        if (answer == null) {
-            return null;
-        }
-        Message copy = answer.clone();
-        copy.getHeader().setID(query.getHeader().getID());
-        copy.getHeader().setFlag(Flags.RA);
-        copy.removeAllRecords(Section.QUESTION);
-        copy.addRecord(query.getQuestion(), Section.QUESTION);
-        return copy;
-    }
-
     /**
      * Queries the recursors in turn and returns the first usable response, or null if there is
      * none.
      *
      * @param answer a future that completes when the response is no longer needed
      */
-    private @Nullable Message queryInOrder(
-            Message query, boolean tcp, CompletableFuture<?> answer) {
+    private @Nullable DnsPacket queryInOrder(
+            DnsPacket query, boolean tcp, CompletableFuture<?> answer) {
         var ordered = new ArrayList<>(addresses);
         if (randomOrder) {
             Collections.shuffle(ordered, RANDOM);
         }
         for (InetSocketAddress address : ordered) {
-            Message response = answer.isDone() ? null : queryRecursor(address, query, tcp, answer);
+            DnsPacket response =
+                    answer.isDone() ? null : queryRecursor(address, query, tcp, answer);
             if (response != null) {
                 return response;
             }
@@ -159,24 +146,23 @@ final class Recursors {
         return null;
     }
 
-    private @Nullable Message queryRecursor(
+    private @Nullable DnsPacket queryRecursor(
             InetSocketAddress address,
-            Message query,
+            DnsPacket query,
             boolean tcp,
             CompletableFuture<?> cancellation) {
-        Message forwarded = query.clone();
         // An attacker who can predict the ID can forge the response (RFC 5452, section 9.2).
         int id = RANDOM.nextInt(1 << 16);
-        forwarded.getHeader().setID(id);
         try {
-            Message answer =
-                    new Message(
+            var answer =
+                    new DnsPacket(
                             tcp
-                                    ? exchangeTcp(address, forwarded.toWire(), cancellation)
-                                    : exchangeUdp(address, forwarded, cancellation));
-            int rcode = answer.getRcode();
-            if (answer.getHeader().getID() == id
-                    && query.getQuestion().equals(answer.getQuestion())
+                                    ? exchangeTcp(address, query, id, cancellation)
+                                    : exchangeUdp(address, query, id, cancellation));
+            Message summary = answer.summary();
+            int rcode = summary.getRcode();
+            if (summary.getHeader().getID() == id
+                    && query.summary().getQuestion().equals(summary.getQuestion())
                     && rcode != Rcode.SERVFAIL
                     && rcode != Rcode.REFUSED) {
                 return answer;
@@ -193,22 +179,13 @@ final class Recursors {
     }
 
     private byte[] exchangeUdp(
-            InetSocketAddress to, Message query, CompletableFuture<?> cancellation)
+            InetSocketAddress to, DnsPacket query, int id, CompletableFuture<?> cancellation)
             throws IOException {
-        OPTRecord opt = query.getOPT();
-        if (opt != null && opt.getPayloadSize() > MAX_UDP_BYTES) {
-            query.removeRecord(opt, Section.ADDITIONAL);
-            opt =
-                    new OPTRecord(
-                            MAX_UDP_BYTES,
-                            opt.getExtendedRcode(),
-                            opt.getVersion(),
-                            opt.getFlags(),
-                            opt.getOptions());
-            query.addRecord(opt, Section.ADDITIONAL);
-        }
-        byte[] question = query.toWire();
-        int maxBytes = Math.max(DEFAULT_UDP_BYTES, opt == null ? 0 : opt.getPayloadSize());
+        byte[] question = query.forwardedQuery(id, MAX_UDP_BYTES);
+        OPTRecord opt = query.summary().getOPT();
+        int maxBytes =
+                Math.clamp(
+                        opt == null ? 0 : opt.getPayloadSize(), DEFAULT_UDP_BYTES, MAX_UDP_BYTES);
         try (var socket = new DatagramSocket()) {
             var _ = cancellation.thenRun(socket::close);
             socket.setSoTimeout((int) timeout.toMillis());
@@ -221,8 +198,9 @@ final class Recursors {
     }
 
     private byte[] exchangeTcp(
-            InetSocketAddress to, byte[] question, CompletableFuture<?> cancellation)
+            InetSocketAddress to, DnsPacket query, int id, CompletableFuture<?> cancellation)
             throws IOException {
+        byte[] question = query.forwardedQuery(id, Message.MAXLENGTH);
         try (var socket = new Socket()) {
             var _ = cancellation.thenRun(() -> DnsServer.closeQuietly(socket));
             socket.connect(to, (int) timeout.toMillis());

@@ -95,10 +95,6 @@ class DnsQueryHandlerTest {
         return new DnsPeer(InetAddress.ofLiteral(address), InetAddress.ofLiteral("9.9.9.9"));
     }
 
-    /**
-     * The query must be dropped without being parsed. Parsing it would block the only UDP receiver
-     * thread for a second.
-     */
     @Test
     void dropsQueryWithThousandsOfPointerChains() throws IOException {
         byte[] question = query("web.service.consul.", Type.A).toWire();

@@ -70,7 +70,7 @@ class DnsServerTest {
      * Returns a port that is free for both UDP and TCP. The port is below the ephemeral range and
      * above the ranges that other test classes use, so that a concurrent test cannot take it.
      */
-    private static int freePort() throws IOException {
+    static int freePort() throws IOException {
         while (true) {
             int port = ThreadLocalRandom.current().nextInt(32_000, 32_768);
             try (var _ = new ServerSocket(port);

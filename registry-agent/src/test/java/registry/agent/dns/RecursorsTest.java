@@ -30,6 +30,10 @@ class RecursorsTest {
     private static final InetAddress OTHER_CLIENT = InetAddress.ofLiteral("10.0.0.2");
     private static final int QUESTIONS = 1000;
 
+    private static DnsPacket query(String name) throws IOException {
+        return new DnsPacket(DnsQueryHandlerTest.query(name, Type.A).toWire());
+    }
+
     /**
      * Runs a fake recursor that responds to queries for {@code good.example} and ignores all
      * others.
@@ -88,8 +92,7 @@ class RecursorsTest {
             for (boolean equal : new boolean[] {true, false}) {
                 var finished = new AtomicInteger();
                 for (int n = 0; n < QUESTIONS; n++) {
-                    Message question =
-                            DnsQueryHandlerTest.query((equal ? "same" : n) + ".example.", Type.A);
+                    DnsPacket question = query((equal ? "same" : n) + ".example.");
                     threads.execute(() -> {
                         assertThat(recursors.resolve(question, false, BUSY_CLIENT)).isNull();
                         finished.incrementAndGet();
@@ -97,7 +100,7 @@ class RecursorsTest {
                 }
                 await().until(() -> finished.get() >= QUESTIONS - 512);
                 awaitReceiveBufferDrained(socket);
-                Message good = DnsQueryHandlerTest.query("good.example.", Type.A);
+                DnsPacket good = query("good.example.");
                 assertThat(recursors.resolve(good, false, OTHER_CLIENT)).isNotNull();
             }
             threads.shutdownNow();
@@ -127,9 +130,10 @@ class RecursorsTest {
             var recursors = new Recursors(List.of(address), false, Duration.ofHours(1));
             var threads = new ArrayList<Thread>();
             for (Message query : queries) {
+                var parsed = new DnsPacket(query.toWire());
                 threads.add(
                         Thread.startVirtualThread(
-                                () -> recursors.resolve(query, false, BUSY_CLIENT)));
+                                () -> recursors.resolve(parsed, false, BUSY_CLIENT)));
                 var packet = new DatagramPacket(new byte[512], 512);
                 silent.receive(packet);
                 assertThat(new Message(packet.getData()).getOPT()).isEqualTo(query.getOPT());
@@ -143,7 +147,7 @@ class RecursorsTest {
         try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             var address = (InetSocketAddress) silent.getLocalSocketAddress();
             var recursors = new Recursors(List.of(address), false, Duration.ofHours(1));
-            Message query = DnsQueryHandlerTest.query("slow.example.", Type.A);
+            DnsPacket query = query("slow.example.");
             Runnable resolve = () -> recursors.resolve(query, false, BUSY_CLIENT);
             Thread first = Thread.startVirtualThread(resolve);
             silent.receive(new DatagramPacket(new byte[512], 512));
