@@ -482,6 +482,19 @@ class MainTest {
         check(line.run("status"), code, "it is so\n", "");
     }
 
+    @ParameterizedTest
+    @CsvSource({"status,404", "why web,404", "why -node=n1,404", "status,500", "why web,403"})
+    void suspectsConsulOnlyIfSummaryIsNotFound(String command, int status) {
+        line.on("GET /v1/health/summary", status, "");
+        line.on("GET /v1/health/summary?service=web", status, "");
+
+        CommandLine.Result result = line.run(command.split(" "));
+
+        assertThat(result.code()).isEqualTo(3);
+        assertThat(result.err().contains(line.address() + " is probably Consul"))
+                .isEqualTo(status == 404);
+    }
+
     @Test
     void listsSessionsWithLockedKeys() {
         line.on(

@@ -63,7 +63,7 @@ public final class HealthCommands {
                             new UrlQuery(),
                             new byte[0],
                             STATUS_TIMEOUT);
-            byte[] body = agent.requireOk(errorPrefix, response).body();
+            byte[] body = summaryBody(errorPrefix, response, agent);
             summary = parse(errorPrefix, body, HealthSummary.class);
             json = Json.tree(body);
         } catch (CommandException e) {
@@ -78,6 +78,20 @@ public final class HealthCommands {
         }
         agent.warnIfNeedsToken(summary);
         exitWith(summary.state());
+    }
+
+    private static byte[] summaryBody(
+            String errorPrefix, Response response, AgentConnection agent) {
+        if (response.status() == 404) {
+            throw new CommandException(
+                    """
+                    %s: the agent at %s is probably Consul, because it responded to %s with status 404.
+                    If you have migrated that host, Consul is serving outdated data. See "Repair a host \
+                    on which Consul was reinstalled" in the migration guide.\
+                    """
+                            .formatted(errorPrefix, agent.client().agent(), SUMMARY_PATH));
+        }
+        return agent.requireOk(errorPrefix, response).body();
     }
 
     private static <T> T parse(String errorPrefix, byte[] body, Class<T> type) {
@@ -132,11 +146,9 @@ public final class HealthCommands {
     private static State explain(
             String name, boolean isNode, boolean isJson, Terminal terminal, AgentConnection agent) {
         var query = new UrlQuery().addIf(!isNode, "service", name);
+        Response response = agent.send(WHY_ERROR, "GET", SUMMARY_PATH, query, new byte[0]);
         HealthSummary summary =
-                parse(
-                        WHY_ERROR,
-                        agent.call(WHY_ERROR, "GET", SUMMARY_PATH, query).body(),
-                        HealthSummary.class);
+                parse(WHY_ERROR, summaryBody(WHY_ERROR, response, agent), HealthSummary.class);
         var formatter = new HealthFormatter(ZonedDateTime.now(ZoneId.systemDefault()));
         boolean hasLeader = summary.leader();
         if (!hasLeader) {
