@@ -136,6 +136,27 @@ class MigrationCheckTest {
         assertThat(result.out().contains("retry_join is not set")).isEqualTo(warns);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "-retry-join=consul.service.consul, true",
+        "-retry-join=s1.node.dc1.CONSUL.:8301 -join=s2.node.consul, true",
+        "-retry-join=consul.service.site -domain=site., true",
+        "-retry-join=consul.service.site -alt-domain=site, true",
+        "-retry-join=consul.service.consul -domain=site, false",
+        "-retry-join=consul.service.consul -join=127.0.0.2, false",
+        "-retry-join=consul.service.consul -retry-join=exec=false, false",
+        "-retry-join=consul.service.consul -server -bootstrap, false",
+        "-retry-join=consul, false",
+        "-retry-join=s1.myconsul, false",
+        "-retry-join=s1.consul.example.org., false"
+    })
+    void warnsIfAllJoinAddressesAreInOwnDomain(String flags, boolean warns) {
+        Result result = run("-from-consul -bind=127.0.0.1 " + flags);
+
+        assertThat(result.code()).isZero();
+        assertThat(result.out().contains("Only a running cluster resolves")).isEqualTo(warns);
+    }
+
     /** Returns a warning, a configuration that causes it, and overrides that each prevent it. */
     static Stream<Arguments> settingWarnings() {
         return Stream.of(

@@ -6,6 +6,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.autojoin.NoAddressesException;
 import registry.agent.config.AgentConfig;
@@ -113,14 +115,28 @@ public final class MigrationCheck {
                             + "which cannot elect a leader unless enough servers have this "
                             + "setting. Set it to the number of servers, on every server");
         }
+        var addresses = new ArrayList<>(config.gossip().retryJoin());
+        addresses.addAll(config.gossip().startJoin());
         if (expectedServers != 1
-                && settings.path("retry_join").isEmpty()
-                && settings.path("start_join").isEmpty()) {
+                && config.gossip().autoJoin().isEmpty()
+                && addresses.stream().allMatch(address -> isInOwnDomain(address, config))) {
+            String cause =
+                    addresses.isEmpty()
+                            ? "retry_join is not set"
+                            : "Only a running cluster resolves " + String.join(" and ", addresses);
             warnings.add(
-                    "retry_join is not set, and Consul's list of members is not imported. This "
-                            + "agent stays alone unless another agent joins it. List the servers "
+                    cause
+                            + ", and Consul's list of members is not imported. This agent stays "
+                            + "alone unless another agent joins it. List the servers' addresses "
                             + "in retry_join");
         }
+    }
+
+    private static boolean isInOwnDomain(String address, AgentConfig config) {
+        return Stream.of(config.dns().domain(), config.dns().altDomain())
+                .filter(domain -> !domain.isEmpty())
+                .map(domain -> "(?i).+\\." + Pattern.quote(domain) + "\\.?(:\\d+)?")
+                .anyMatch(address::matches);
     }
 
     private void checkAutoJoin(String key, AutoJoinEntry entry, List<String> sectionIfEmpty) {
