@@ -6,6 +6,8 @@
 %global use_source_date_epoch_as_buildtime 1
 %global clamp_mtime_to_source_date_epoch 1
 %global _binary_payload w9.zstdio
+%global saved_user /run/registry-as-consul.user
+%global consul_files /etc/consul.d/consul.hcl /etc/consul.d/consul.env
 
 Name: registry
 Version: %{package_version}
@@ -101,12 +103,37 @@ if [ -d /run/systemd/system ]; then
     systemctl try-restart registry-haproxy.service || :
 fi
 
+%pre -n registry-as-consul
+# "dnf swap" removes HashiCorp's package after this scriptlet. That deletes the user consul, deletes the unedited
+# configuration files, and renames the edited ones. Save all of them for the posttrans scriptlet.
+if [ $1 = 1 ] && user=$(getent passwd consul); then
+    echo "$user:$(id -G consul | tr ' ' , | cut -s -d , -f 2-)" >%{saved_user}
+    for file in %{consul_files}; do
+        # The user can own the directory, so follow no symbolic links. A hard link keeps all attributes.
+        [ ! -e $file ] || ln -fPT $file $file.registry-save || :
+    done
+fi
+
 %posttrans -n registry-as-consul
-# Configurations for HashiCorp's package expect this user and directory. An existing one may hold Consul's data. This
-# scriptlet runs last, because removing Consul in the same transaction can delete the user.
+if [ -e %{saved_user} ]; then
+    IFS=: read -r _ _ uid gid comment home shell groups <%{saved_user}
+    if ! getent passwd consul >/dev/null; then
+        getent group "$gid" >/dev/null || groupadd --system --gid "$gid" consul
+        useradd --system --uid "$uid" --gid "$gid" --groups "$groups" --home-dir "$home" --shell "$shell" \
+            --comment "$comment" consul
+    fi
+    for file in %{consul_files}; do
+        [ -e $file ] || [ ! -e $file.registry-save ] || mv -T $file.registry-save $file || exit
+        [ ! $file.rpmsave -ef $file ] || rm $file.rpmsave
+        rm -f $file.registry-save
+    done
+    rm %{saved_user}
+fi
+# Configurations for HashiCorp's package expect this user and directory. An existing one may hold Consul's data.
 if ! getent passwd consul >/dev/null; then
     getent group consul >/dev/null || groupadd --system consul
-    useradd --system --gid consul --home-dir /opt/consul --shell /sbin/nologin --comment "registry agent" consul
+    # The home is not the data directory, because "userdel --remove" deletes it.
+    useradd --system --gid consul --home-dir /home/consul --shell /sbin/nologin --comment "registry agent" consul
 fi
 [ -e /opt/consul ] || [ -L /opt/consul ] || install -d -m 700 -o consul -g "$(id -g consul)" /opt/consul
 if [ -d /run/systemd/system ]; then
