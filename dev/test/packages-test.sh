@@ -4,7 +4,7 @@
 # root, debootstrap, micromamba, openssl, Python 3 and rpm. The first run downloads Debian's packages.
 #   dev/test/packages-test.sh          runs all parts
 #   dev/test/packages-test.sh PART...  runs only the named parts. Name them in this order:
-#                                 one consul legacy cluster haproxy upgrade alerts rpm migration
+#                                 one consul legacy cluster haproxy upgrade alerts rpm dnf migration
 #   EARLIER=/DIR dev/test/packages-test.sh cluster upgrade     starts with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -29,7 +29,7 @@ make_base() {
     cp -L /etc/resolv.conf "$base.new/etc/resolv.conf"
     DEBIAN_FRONTEND=noninteractive chroot "$base.new" sh -ec '
         apt-get -qq update
-        apt-get -qq install --download-only bind9-dnsutils certbot haproxy python3 rsyslog >/dev/null
+        apt-get -qq install --download-only bind9-dnsutils certbot createrepo-c dnf dnf-plugins-core haproxy python3 rpm rsyslog >/dev/null
         cd /var/cache
         for name in pebble prometheus; do
             apt-get -qq download $name
@@ -48,7 +48,7 @@ if [[ -z ${PACKAGES_TEST-} ]]; then
     ls "$packages"/registry-agent_*.deb >/dev/null 2>&1 || die "no packages found. To build them: make packages"
     rm -rf "$work"
     mkdir -p "$work"
-    [[ -d $base/opt/pebble ]] || make_base
+    compgen -G "$base/var/cache/apt/archives/dnf_*" >/dev/null || make_base
     CONSUL=$(sh dev/install/consul.sh) || die "Consul is not available. Install micromamba, or set CONSUL"
     export CONSUL
     # The namespaces ensure that all processes and mounts are removed when this script exits.
@@ -213,6 +213,7 @@ part_consul() {
         systemctl restart consul; systemctl reload consul
         apt purge registry-as-consul
         test -z "$(pgrep -u consul; find /etc/systemd -name consul.service)"
+        userdel --remove consul
         test -d /opt/consul/db
         # An existing directory keeps its owner and mode.
         chown nobody /opt/consul; chmod 751 /opt/consul
@@ -480,6 +481,7 @@ part_rpm() {
     chroot "$root" sh -ec '
         test "$(stat -c "%a %U:%G" /etc/consul.d)" = "750 root:registry"
         test "$(stat -c "%a %U:%G" /opt/consul)" = "700 consul:consul"
+        test ~consul = /home/consul
         registry setup -server -acl=false -bind=127.0.0.1
         su -s /bin/sh registry -c "registry validate /etc/consul.d"
         registry-haproxy run --help >/dev/null
@@ -493,9 +495,10 @@ part_rpm() {
 }
 
 . dev/test/migration/part.sh
+. dev/test/migration/dnf.sh
 
 parts=("$@")
-((${#parts[@]})) || parts=(one consul legacy cluster haproxy upgrade alerts rpm migration)
+((${#parts[@]})) || parts=(one consul legacy cluster haproxy upgrade alerts rpm dnf migration)
 for part in "${parts[@]}"; do
     "part_$part"
 done

@@ -105,7 +105,9 @@ leaves_consul_alone() {
 prepare_nodes() {
     local name lines
     everywhere "$(block 'validate -from-consul')"
+    must $first 'mkdir -p /etc/consul; echo {} >/etc/consul/config.json'
     everywhere "$(block 'cp -aH')"
+    must $first 'ls /var/backups/consul/*/{consul/config.json,consul.d/consul.hcl}'
     must $first "$(block 'save before.snap')"
     # The second column of the guide's table has the lines that a unit may need.
     lines=$(sed -nE '/^### Check the unit/,/^###/s/^\|[^|]*\| `([^`]*)`.*/\1/p' "$migration_page")
@@ -133,6 +135,24 @@ start_dependent_units() {
     everywhere "$(block DEPENDENT_UNITS | sed 's/DEPENDENT_UNITS/$(<dependents)/')"
 }
 
+# Writes the drop-in on the hosts $1...
+write_drop_in() {
+    local name
+    for name; do
+        must "$name" "$(block ExecStartPre | sed '/^consul=/s/=.*/=$(command -v consul)/')"
+    done
+}
+
+# Runs the script $2, which installs Consul, on the host $1. Checks that the unit then fails, and logs the reason.
+expect_blocked_start() {
+    must "$1" "$2"'
+        cmp consul "$(command -v consul)"
+        date "+%F %T" >since
+        if systemctl restart consul; then exit 1; fi
+        ! pgrep -f "^[^ ]*consul agent"'
+    within 30 "$1" 'ls "$(journalctl -u consul -t consul -p err --since "$(<since)" | grep -om 1 "/etc/.*\.conf")"'
+}
+
 switch_site() {
     must $first "$(block 'save consul.snap')"
     switch_nodes "${servers[@]}"
@@ -141,6 +161,8 @@ switch_site() {
     switch_nodes "${clients[@]}"
     everywhere '! systemctl is-active requires bindsto partof'
     start_dependent_units
+    write_drop_in "${nodes[@]}"
+    must download-c1 "$(block Type=notify)"
     within 120 $first "$(block 'registry members')"
 }
 
@@ -184,25 +206,47 @@ overwrite_and_repair_executables() {
     start_dependent_units
 }
 
+# An old playbook installs Consul and restarts the unit in the same run.
+reinstall_consul_and_repair() {
+    expect_blocked_start $first 'install consul /usr/local/bin/consul'
+    must $first "$(block 'ln -sf /usr/bin/registry /usr/local'; block reset-failed)"
+    # This unit discards its output. It has Type=notify, so the API responds as soon as the restart returns.
+    expect_blocked_start download-c1 'cp consul /usr/local/bin/consul'
+    must download-c1 "$(block 'apt reinstall'; block reset-failed) && curl -s localhost:8500"
+    expect_blocked_start package-c2 'apt install consul=1.0; dpkg --purge registry-as-consul registry-agent'
+    must package-c2 "$(block 'apt install ./registry-agent')"
+    switch_nodes package-c2
+    start_dependent_units
+}
+
 roll_back_site() {
     local move_aside name
-    move_aside=$(block mktemp)
+    move_aside=$(block aside=)
     for name in "${nodes[@]}"; do
         ! on_host "$name" "$move_aside" >"$work/last" 2>&1 || die "$name: the rollback moved a live database"
     done
-    must $first "$(block -format=consul)"
+    must $first 'echo "ui_config { enabled = true }" >/etc/consul.d/new.hcl'
+    must $first "$(block 'saved validate') 2>&1 | grep ui_config; rm /etc/consul.d/new.hcl"
+    must $first "$(block 'saved validate'; block -format=consul)"
+    everywhere "$(block 'rm -f /etc/systemd')"
+    must download-c1 'systemctl show -p Type consul | grep -x Type=simple'
     replace_executable 'mv $consul.saved $consul' 'apt install /var/backups' "${nodes[@]}"
     within 120 $first "$leader && consul acl token read -self"
     must $first "$(block 'restore back.snap')"
     start_dependent_units
     within 60 $first "$(block 'consul catalog services')"
+    # A link that the agent's user has placed must not expose a file of root.
+    must download-c1 'touch diverged; ln -sT /root /opt/consul/raft'
     everywhere "$move_aside"
+    must download-c1 'rm diverged /opt/consul/raft'
 }
 
 add_new_host() {
     boot_node download-c3
     create_node_token download-c3
     must download-c3 "$(block '|| ln -s ')"
+    must download-c3 'runuser -u nobody -- ls /etc/consul.d'
+    write_drop_in download-c3
     must download-c3 ./provision.sh
     nodes+=(download-c3)
 }
@@ -217,6 +261,7 @@ part_migration() {
 
     # The second installation runs the package scripts of an upgrade.
     leaves_consul_alone "$(block 'apt install ./registry-agent'); dpkg -i registry-agent_*.deb"
+    ! on_host $first "$(block ExecStartPre)" || die "the drop-in was written on a host that still runs Consul"
     prepare_nodes
     must package-s3 "$(block reenable)"
     switch_site
@@ -229,6 +274,8 @@ part_migration() {
     expect java upgrade
     overwrite_and_repair_executables
     expect java repair
+    reinstall_consul_and_repair
+    expect java 'blocked start'
 
     roll_back_site
     expect consul 'roll back'
@@ -241,9 +288,12 @@ part_migration() {
     add_new_host
     expect java 'new host'
     must download-c3 'apt remove registry-agent; ! pgrep -u consul'
+    expect_blocked_start download-c3 'rm /usr/local/bin/consul; install consul /usr/local/bin'
 
     # MigrationGuideIT runs these two blocks.
     { block 'members -wan'; block 'restore /opt/consul'; } >/dev/null
+    # part_dnf runs these blocks.
+    { block 'dnf download'; block 'dnf swap consul'; block 'dnf swap registry'; } >/dev/null
     grep -n '^```sh' "$migration_page" | cut -d : -f 1 | diff - <(sort -nu "$work/used") \
         || die "the blocks at these lines of the migration guide were not run"
     say 'migration: ok'

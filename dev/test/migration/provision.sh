@@ -59,7 +59,7 @@ case $HOSTNAME in
     # The agent is not the main process of this unit.
     download-s1) consul_unit "ExecStart=/bin/sh -c '$agent; exit'" ;;
     package-s3) consul_unit "ExecStart=$agent" MemoryDenyWriteExecute=yes ;;
-    download-c?) consul_unit "ExecStart=$agent" ;;
+    download-c?) consul_unit "ExecStart=$agent" StandardOutput=null StandardError=null ;;
 esac
 for dependency in Requires BindsTo PartOf; do
     unit "/etc/systemd/system/${dependency,,}.service" "$dependency=consul.service"$'\nAfter=consul.service' 'ExecStart=/bin/sleep infinity'

@@ -44,7 +44,7 @@ final class MigrationGuideIT {
     private static final String GUIDE = "migrate-from-consul.md";
     private static final String CHECK = "1. Check the configuration and data";
     private static final String SERVERS = "3. Switch the servers";
-    private static final String VERIFY = "5. Verify the migration";
+    private static final String VERIFY = "6. Verify the migration";
     private static final String WAN = "Migrate federated datacenters";
     private static final String NO_SNAPSHOT = "Migrate without a snapshot";
     private static final String ROLL_BACK = "Roll back to Consul";
@@ -72,7 +72,10 @@ final class MigrationGuideIT {
                         "2. Prepare each node",
                         "List the dependent units",
                         "Keep a copy of HashiCorp's package",
-                        "Keep using configuration management");
+                        "5. Prevent Consul from starting again",
+                        "Wait for the API at startup",
+                        "Keep using configuration management",
+                        "Repair a host on which Consul was reinstalled");
     }
 
     @Test
@@ -94,7 +97,7 @@ final class MigrationGuideIT {
         changeData();
         Map<String, Object> acl = GuideSite.aclWithDefaultToken(server);
         try (var servers = operator.follow(GUIDE, SERVERS)) {
-            servers.skip("apt install", "DEPENDENT_UNITS");
+            servers.skip("apt install", "dnf swap", "DEPENDENT_UNITS");
             servers.run(server, "snapshot save");
             for (Node node : cluster.nodes()) {
                 node.agent().reconfigure("acl", acl);
@@ -290,6 +293,7 @@ final class MigrationGuideIT {
         assumeTrue(found.exit() == 0, "Consul binary is not available: " + found.err());
         Path consul = Path.of(found.out().strip());
         operator.fillIn("/usr/bin/registry", Launcher.registry());
+        operator.fillIn("runuser -u consul -- ", "");
         operator.useToken(TOKEN);
         Map<String, String> agentTokens = Map.of("master", TOKEN, "agent", TOKEN);
         cluster =
@@ -363,7 +367,7 @@ final class MigrationGuideIT {
 
     private void switchServers(List<Node> nodes) throws Exception {
         try (var servers = operator.follow(GUIDE, SERVERS)) {
-            servers.skip("apt install", "DEPENDENT_UNITS");
+            servers.skip("apt install", "dnf swap", "DEPENDENT_UNITS");
             servers.run(nodes.getFirst(), "snapshot save");
             for (Node node : nodes) {
                 servers.run(node, "ln -s");
@@ -398,19 +402,21 @@ final class MigrationGuideIT {
 
     private void rollBack() throws Exception {
         try (var rollBack = operator.follow(GUIDE, ROLL_BACK)) {
-            rollBack.skip("apt install");
+            rollBack.skip("apt install", "dnf swap", "daemon-reload");
             Set<String> migrated = entries(server);
             assertThat(operator.trySh(server, rollBack.block("mktemp")).exit()).isNotZero();
             assertThat(entries(server)).as("files of a running registry").isEqualTo(migrated);
 
+            rollBack.run(server, "consul.saved validate");
             rollBack.run(server, "-format=consul");
             for (Node node : cluster.nodes()) {
-                rollBack.run(node, "consul.saved");
+                rollBack.run(node, "mv $consul.saved");
             }
             cluster.nodes().forEach(MigrationGuideIT::awaitConsul);
             rollBack.run(server, "consul snapshot restore");
             assertCurrentData();
             assertThat(rollBack.run(server, "consul members")).contains("c1", "generation");
+            assertThat(operator.trySh(server, "registry status").out()).contains("probably Consul");
 
             for (Node node : cluster.nodes()) {
                 assertThat(operator.follow(GUIDE, CHECK).run(node, "validate"))
