@@ -159,7 +159,7 @@ record DefinitionLoader(
                 && check.hasResult
                 && !check.view.status().equals(HealthCheck.CRITICAL)
                 && clock.now().toEpochMilli()
-                        >= check.storedDeadlineMillis + LocalCheck.deadlineSlack(ttl)) {
+                        >= check.storedDeadlineMillis + check.deadlineSlack(ttl)) {
             CheckResult expired = TtlCheck.expiredResult(check.view.output());
             check.view =
                     ServiceMapper.withResult(

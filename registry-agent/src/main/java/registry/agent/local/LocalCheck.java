@@ -323,10 +323,12 @@ final class LocalCheck {
 
     /**
      * Returns how far, in milliseconds, the TTL deadline in the database may lag behind the current
-     * deadline. This tolerance avoids a database write for every TTL update.
+     * deadline. This tolerance avoids a database write for every heartbeat. A long TTL gets only
+     * one second, because an expired result within the tolerance passes for another full TTL after
+     * a restart.
      */
-    static long deadlineSlack(Duration ttl) {
-        return Math.max(1_000, ttl.toMillis() / 4);
+    long deadlineSlack(Duration ttlDuration) {
+        return definition.hasLongTtl() ? 1_000 : Math.max(1_000, ttlDuration.toMillis() / 4);
     }
 
     String id() {

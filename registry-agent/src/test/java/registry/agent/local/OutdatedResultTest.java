@@ -110,6 +110,30 @@ class OutdatedResultTest {
         await(() -> assertThat(servers.status("n1", "job")).isEqualTo("critical"));
     }
 
+    /** The second update repeats the first one, so it changes only the deadline. */
+    @ParameterizedTest
+    @CsvSource({
+        "121, 120, passing",
+        "121, 122, critical",
+        "90000, 89999, passing",
+        "90000, 90001, critical",
+        "120, 139, passing",
+        "120, 140, critical"
+    })
+    void onlyShortTtlMayBeOverdueAtRestart(int ttlSeconds, int downtimeSeconds, String status)
+            throws Exception {
+        local.state.addCheck(ALLOW_ALL, Checks.ttl("app", Duration.ofSeconds(ttlSeconds)));
+        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
+        clock.advance(Duration.ofSeconds(10));
+        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
+        local.state.close();
+        clock.advance(Duration.ofSeconds(downtimeSeconds));
+
+        local.restart(NO_DEFINITIONS);
+
+        assertThat(local.state.checks().get("app").status()).isEqualTo(status);
+    }
+
     /** Changes the checks as the leader does when a failed node returns. */
     private void outdateInCatalog() {
         HealthCheck[] outdated =
