@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -24,16 +23,20 @@ import registry.common.os.Subprocesses;
  *     inherit this process's stdout and stderr
  * @param timeout the time after which the command is killed and counts as failed, or null for no
  *     limit
+ * @param onStart receives each process before its input is written
  */
 public record ScriptWatchHandler(
-        List<String> command, @Nullable Consumer<String> output, @Nullable Duration timeout)
+        List<String> command,
+        @Nullable Consumer<String> output,
+        @Nullable Duration timeout,
+        Consumer<ProcessHandle> onStart)
         implements WatchHandler {
     private static final int MAX_OUTPUT_BYTES = 4096;
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
 
     /** Creates a handler without a timeout. */
     public ScriptWatchHandler(List<String> command, @Nullable Consumer<String> output) {
-        this(command, output, null);
+        this(command, output, null, _ -> {});
     }
 
     /** Returns the command line that runs a script with {@code /bin/sh -c}. */
@@ -43,9 +46,8 @@ public record ScriptWatchHandler(
 
     @Override
     public boolean handle(long index, JsonNode result) throws IOException, InterruptedException {
-        List<String> args = new ArrayList<>(command);
-        args.set(0, DiskIo.call(() -> resolve(args.getFirst())));
-        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(args));
+        DiskIo.run(() -> requireExecutable(command.getFirst()));
+        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(command));
         builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
         if (output == null) {
             builder.redirectOutput(Redirect.INHERIT).redirectError(Redirect.INHERIT);
@@ -56,6 +58,7 @@ public record ScriptWatchHandler(
         try {
             var outputTail = new OutputTail(MAX_OUTPUT_BYTES);
             Thread reader = outputTail.read(process.getInputStream());
+            onStart.accept(process.toHandle());
             writeInput(process, result);
             if (timeout != null && !process.waitFor(timeout)) {
                 throw new IOException("timed out after " + GoDuration.format(timeout));
@@ -71,19 +74,21 @@ public record ScriptWatchHandler(
             }
             return true;
         } finally {
-            // Kill the command, which is still running if this thread was interrupted.
-            process.descendants().forEach(ProcessHandle::destroyForcibly);
-            process.destroyForcibly();
+            // The command is still running after a timeout or an interrupt.
+            if (process.isAlive()) {
+                process.descendants().forEach(ProcessHandle::destroyForcibly);
+                process.destroyForcibly();
+            }
         }
     }
 
     /**
-     * Resolves the executable. If a whole command line was given in its place, the error omits the
+     * Checks the executable. If a whole command line was given in its place, the error omits the
      * arguments, which may be secret.
      */
-    private static String resolve(String executable) throws IOException {
+    private static void requireExecutable(String executable) throws IOException {
         try {
-            return Subprocesses.resolve(executable);
+            Subprocesses.requireExecutable(executable);
         } catch (IOException e) {
             String[] words = executable.strip().split("\\s", 2);
             throw words.length == 1

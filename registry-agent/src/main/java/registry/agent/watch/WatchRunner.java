@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -20,6 +22,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.WatchDefinition;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.common.os.ProcessTrees;
 import registry.common.task.Clock;
 import registry.common.tls.ClientTls;
 
@@ -30,7 +33,11 @@ import registry.common.tls.ClientTls;
  * <p>A watch calls its handler with the current result whenever it starts, as in Consul, because
  * the handler's effect may not have survived a reboot. A handler failure is logged, and the handler
  * is called again on the next change. {@linkplain WatchState.SeenEvents Event watches} and {@link
- * HealthWatch} have their own rules. This class is thread-safe.
+ * HealthWatch} have their own rules.
+ *
+ * <p>A script may be in the middle of a deployment, or may itself reload the agent. It therefore
+ * outlives its watch, and only {@link #close} terminates it. The handlers of health watches and
+ * HTTP handlers are canceled with their watch. This class is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
@@ -51,6 +58,13 @@ public final class WatchRunner implements AutoCloseable {
 
     @GuardedBy("this")
     private List<RunningWatch> running = List.of();
+
+    /** The scripts that outlive their watches. The list can include some that have exited. */
+    @GuardedBy("this")
+    private final List<ProcessHandle> scripts = new ArrayList<>();
+
+    @GuardedBy("this")
+    private boolean isClosed;
 
     private record RunningWatch(WatchDefinition definition, Thread thread) {}
 
@@ -76,9 +90,12 @@ public final class WatchRunner implements AutoCloseable {
 
     /**
      * Stops the watches that were removed or changed and starts the new ones. Unchanged watches
-     * keep running.
+     * keep running. Does nothing after {@link #close}.
      */
     public synchronized void reload(List<WatchDefinition> definitions) {
+        if (isClosed) {
+            return;
+        }
         var old = new ArrayList<>(running);
         var next = new ArrayList<RunningWatch>();
         for (WatchDefinition definition : definitions) {
@@ -207,7 +224,7 @@ public final class WatchRunner implements AutoCloseable {
         return true;
     }
 
-    private static WatchHandler handler(WatchDefinition definition) throws IOException {
+    private WatchHandler handler(WatchDefinition definition) throws IOException {
         JsonNode parameters = definition.parameters();
         if (parameters.path("handler_type").asText("").equals("http")) {
             return new HttpWatchHandler(parameters.path("http_handler_config"));
@@ -216,25 +233,65 @@ public final class WatchRunner implements AutoCloseable {
                 parameters.has("handler")
                         ? ScriptWatchHandler.inShell(parameters.path("handler").asText())
                         : parameters.path("args").valueStream().map(JsonNode::asText).toList();
-        return new ScriptWatchHandler(
-                command,
+        Consumer<String> logOutput =
                 output ->
                         log.debug(
                                 "watch handler output: type={} output=\"{}\"",
                                 definition.type(),
-                                output.strip()),
-                definition.type().equals(HealthWatch.TYPE) ? NOTIFICATION_TIMEOUT : null);
+                                output.strip());
+        if (definition.type().equals(HealthWatch.TYPE)) {
+            return new ScriptWatchHandler(command, logOutput, NOTIFICATION_TIMEOUT, _ -> {});
+        }
+        var script = new ScriptWatchHandler(command, logOutput, /* timeout= */ null, this::track);
+        return (index, result) -> {
+            // An interrupt would kill the script, so the call gets its own thread.
+            var call = new FutureTask<>(() -> handle(definition, script, index, result));
+            Thread.ofVirtual().name("watch-handler").start(call);
+            try {
+                return call.get();
+            } catch (ExecutionException e) {
+                throw new IOException(e.getCause());
+            }
+        };
     }
 
-    /** Stops all watches and waits up to two seconds for each of them to exit. */
+    private synchronized void track(ProcessHandle script) {
+        scripts.removeIf(earlier -> !earlier.isAlive());
+        scripts.add(script);
+        if (isClosed) {
+            terminateScripts();
+        }
+    }
+
+    private synchronized void terminateScripts() {
+        List<ProcessHandle> alive = scripts.stream().filter(ProcessHandle::isAlive).toList();
+        scripts.clear();
+        for (ProcessHandle script : alive) {
+            log.warn(
+                    "terminating watch handler because the agent is stopping: pid={}",
+                    script.pid());
+        }
+        if (!ProcessTrees.terminate(alive, STOP_TIMEOUT)) {
+            log.warn(
+                    "killed watch handlers that did not exit after SIGTERM: timeout={}s",
+                    STOP_TIMEOUT.toSeconds());
+        }
+    }
+
+    /**
+     * Stops all watches, and {@linkplain ProcessTrees#terminate terminates} the running scripts
+     * with a grace period of two seconds. Then waits up to two seconds for each watch to exit.
+     */
     @Override
     public void close() {
         List<RunningWatch> stopping;
         synchronized (this) {
+            isClosed = true;
             stopping = running;
             running = List.of();
         }
         stopping.forEach(watch -> watch.thread().interrupt());
+        terminateScripts();
         try {
             for (RunningWatch watch : stopping) {
                 watch.thread().join(STOP_TIMEOUT);

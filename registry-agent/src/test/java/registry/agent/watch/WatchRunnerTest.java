@@ -57,13 +57,17 @@ class WatchRunnerTest {
     @BeforeEach
     void start() throws IOException {
         agent = new FakeAgent();
-        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
+        watchRunner = newRunner();
     }
 
     @AfterEach
     void stop() {
         watchRunner.close();
         agent.close();
+    }
+
+    private WatchRunner newRunner() {
+        return new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
     }
 
     private static WatchDefinition watch(String json) {
@@ -162,6 +166,7 @@ class WatchRunnerTest {
         watchRunner.close();
 
         agent.set(3, 200, "[{\"ID\":\"a\"},{\"ID\":\"b\"}]");
+        watchRunner = newRunner();
         watchRunner.reload(List.of(definition));
 
         await().until(() -> text("calls").contains("b"));
@@ -183,22 +188,125 @@ class WatchRunnerTest {
     private void restartUntilBlocked(WatchDefinition definition) {
         watchRunner.close();
         int requestCount = agent.requests().size();
-        watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, "dc1", store, _ -> {});
+        watchRunner = newRunner();
         watchRunner.reload(List.of(definition));
         await().until(() -> agent.requests().size() == requestCount + 2);
     }
 
     @Test
-    void closeKillsHungHandlerAndItsChildren() throws IOException {
-        Path pids = directory.resolve("pids");
+    void handlerFinishesAfterReloadAndOverlapsItsSuccessor() throws IOException {
         watchRunner.reload(
                 List.of(
-                        watch(
-                                "{\"type\": \"services\", \"args\": [\"/bin/sh\", \"-c\", \"sleep 600 & echo $! $$ > %s; wait\"]}"
-                                        .formatted(pids))));
-        await().until(() -> text("pids").endsWith("\n"));
+                        script(
+                                "echo started >>old; until [ -e go ]; do sleep 0.05; done; seq 100000 && echo finished >>old")));
+        awaitLine("old");
+
+        watchRunner.reload(List.of(appending("new")));
+        awaitLine("new");
+        Files.createFile(directory.resolve("go"));
+
+        await().until(() -> text("old").contains("finished"));
+        agent.set(2, 200, "{\"x\": []}");
+        await().until(() -> text("new").contains("x"));
+        assertThat(text("old").lines()).containsExactly("started", "finished");
+    }
+
+    /** The handler reads none of its large input, and exits before its child has cleaned up. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void closeLetsDescendantsOfHandlerCleanUp(boolean isWatchRemoved) throws IOException {
+        agent.set(2, 200, "{\"web\": [\"%s\"]}".formatted("x".repeat(1 << 20)));
+        watchRunner.reload(
+                List.of(
+                        script(
+                                """
+                                (trap 'sleep 0.1; echo a; sleep 0.1; echo b && echo >cleaned' TERM
+                                 sh -c 'echo >started; exec sleep 600' & wait) &
+                                wait
+                                """)));
+        awaitLine("started");
+        if (isWatchRemoved) {
+            watchRunner.reload(List.of());
+        }
+
         watchRunner.close();
-        for (String pid : Files.readString(pids).strip().split(" ")) {
+
+        assertThat(directory.resolve("cleaned")).exists();
+    }
+
+    /** Each handler succeeds only if the other one is signaled within the same grace period. */
+    @Test
+    void handlersShareGracePeriod() {
+        String handler =
+                """
+                trap 'echo >%1$s.term; until [ -e %2$s.term ]; do sleep 0.05; done; echo >%1$s.done; exit' TERM
+                echo >%1$s
+                while :; do sleep 0.05; done
+                """;
+        watchRunner.reload(
+                List.of(script(handler.formatted("a", "b")), script(handler.formatted("b", "a"))));
+        awaitLine("a");
+        awaitLine("b");
+
+        watchRunner.close();
+
+        assertThat(directory.resolve("a.done")).exists();
+        assertThat(directory.resolve("b.done")).exists();
+    }
+
+    @Test
+    void closeKillsHandlerAndChildThatIgnoreSigterm() throws IOException {
+        watchRunner.reload(List.of(script("trap '' TERM; sleep 600 & echo $! $$ >pids; wait")));
+        awaitLine("pids");
+
+        watchRunner.close();
+
+        awaitExits("pids");
+    }
+
+    // A health watch relies on this when it is stopped.
+    @Test
+    void interruptKillsCommand() {
+        var started = new ArrayList<ProcessHandle>();
+        var handler = new ScriptWatchHandler(List.of("sleep", "600"), _ -> {}, null, started::add);
+        Thread.currentThread().interrupt();
+
+        assertThatThrownBy(() -> handler.handle(0, Json.mapper().nullNode()))
+                .isInstanceOf(InterruptedException.class);
+
+        await().until(() -> !started.getFirst().isAlive());
+    }
+
+    @Test
+    void closeKillsHandlerThatStartsConcurrently() {
+        for (int i = 0; i < 20; i++) {
+            int requestCount = agent.requests().size();
+            watchRunner = newRunner();
+            watchRunner.reload(
+                    List.of(watch("{\"type\": \"services\", \"args\": [\"sleep\", \"601\"]}")));
+            await().pollInterval(Duration.ofMillis(1))
+                    .until(() -> agent.requests().size() > requestCount);
+            watchRunner.close();
+        }
+        await().until(() ->
+                ProcessHandle.current()
+                        .children()
+                        .noneMatch(child ->
+                                child.info().commandLine().orElse("").endsWith("sleep 601")));
+    }
+
+    private WatchDefinition script(String script) {
+        ObjectNode parameters = JsonNodeFactory.instance.objectNode().put("type", "services");
+        parameters.put("handler", "cd " + directory + "\n" + script);
+        return new WatchDefinition("services", parameters);
+    }
+
+    private void awaitLine(String file) {
+        await().until(() -> text(file).endsWith("\n"));
+    }
+
+    private void awaitExits(String pidFile) throws IOException {
+        for (String pid : text(pidFile).strip().split(" ")) {
             await().until(() ->
                     ProcessHandle.of(Long.parseLong(pid)).filter(ProcessHandle::isAlive).isEmpty());
         }
@@ -241,7 +349,8 @@ class WatchRunnerTest {
     @Test
     void failsCommandThatExceedsItsTimeout() {
         var handler =
-                new ScriptWatchHandler(List.of("sleep", "600"), _ -> {}, Duration.ofMillis(10));
+                new ScriptWatchHandler(
+                        List.of("sleep", "600"), _ -> {}, Duration.ofMillis(10), _ -> {});
         assertThatThrownBy(() -> handler.handle(0, Json.mapper().nullNode()))
                 .hasMessage("timed out after 10ms");
     }

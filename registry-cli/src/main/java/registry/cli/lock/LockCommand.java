@@ -6,13 +6,11 @@ import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.cli.client.AgentConnection;
 import registry.cli.kv.KvCommands;
@@ -20,6 +18,7 @@ import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.os.HostEnvironment;
+import registry.common.os.ProcessTrees;
 import registry.common.task.Clock;
 
 /**
@@ -234,7 +233,7 @@ public final class LockCommand {
             return 0;
         } finally {
             watches.forEach(Thread::interrupt);
-            processTree(child.toHandle()).forEach(ProcessHandle::destroyForcibly);
+            ProcessTrees.kill(child.toHandle());
         }
     }
 
@@ -266,34 +265,10 @@ public final class LockCommand {
      */
     private void terminate(Process child) {
         printVerbose("Terminating child pid " + child.pid());
-        List<ProcessHandle> processes = processTree(child.toHandle()).toList();
-        processes.forEach(ProcessHandle::destroy);
-        // A script can exit immediately, while the program that it started may still be cleaning
-        // up.
-        CompletableFuture<?>[] exits =
-                processes.stream().map(ProcessHandle::onExit).toArray(CompletableFuture<?>[]::new);
-        try {
-            CompletableFuture.allOf(exits)
-                    .orTimeout(LockSession.KILL_GRACE_PERIOD.toMillis(), TimeUnit.MILLISECONDS)
-                    .join();
-        } catch (CompletionException e) {
+        if (!ProcessTrees.terminate(List.of(child.toHandle()), LockSession.KILL_GRACE_PERIOD)) {
             printVerbose("Child did not exit after grace period");
-        } finally {
-            // Include the processes that were started during the grace period.
-            processes.stream()
-                    .filter(ProcessHandle::isAlive)
-                    .flatMap(LockCommand::processTree)
-                    .forEach(ProcessHandle::destroyForcibly);
         }
         child.onExit().join();
-    }
-
-    /**
-     * Returns a process and its descendants, because killing a shell does not kill its children.
-     * The process comes first, so that a shell cannot start its next command when a child exits.
-     */
-    private static Stream<ProcessHandle> processTree(ProcessHandle process) {
-        return Stream.concat(Stream.of(process), process.descendants());
     }
 
     private void printVerbose(String line) {

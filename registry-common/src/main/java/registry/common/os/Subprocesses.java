@@ -61,26 +61,26 @@ public final class Subprocesses {
     /**
      * Prepares a command that has no input and that {@link #killGroup} can stop.
      *
-     * @throws IOException if {@link #resolve} fails
+     * @throws IOException if {@link #requireExecutable} fails
      */
     public static ProcessBuilder inNewGroup(List<String> args) throws IOException {
+        requireExecutable(args.getFirst());
         List<String> command = new ArrayList<>();
         if (HAS_SETSID) {
             command.add("/usr/bin/setsid");
         }
-        command.add(resolve(args.getFirst()));
-        command.addAll(args.subList(1, args.size()));
+        command.addAll(args);
         return HostEnvironment.restore(new ProcessBuilder(command)).redirectInput(DEV_NULL);
     }
 
     /**
-     * Returns the path of an executable, searching {@code PATH} if the name contains no slash.
-     * Resolving the path in advance gives a precise error if the executable cannot be run.
-     * Otherwise, {@code setsid} would report only a generic failure.
+     * Verifies that an executable exists, searching {@code PATH} if the name contains no slash.
+     * Checking in advance gives a precise error if the executable cannot be run. Otherwise, {@code
+     * setsid} would report only a generic failure.
      *
      * @throws IOException with Go's message if the file does not exist or is not executable
      */
-    public static String resolve(String executable) throws IOException {
+    public static void requireExecutable(String executable) throws IOException {
         if (executable.contains("/")) {
             Path path = Path.of(executable);
             if (!Files.exists(path)) {
@@ -89,13 +89,13 @@ public final class Subprocesses {
             if (Files.isDirectory(path) || !Files.isExecutable(path)) {
                 throw new IOException("fork/exec " + executable + ": permission denied");
             }
-            return executable;
+            return;
         }
         String path = System.getenv("PATH");
         for (String dir : (path == null ? "" : path).split(":")) {
             Path candidate = Path.of(dir.isEmpty() ? "." : dir, executable);
             if (Files.isRegularFile(candidate) && Files.isExecutable(candidate)) {
-                return candidate.toString();
+                return;
             }
         }
         throw new IOException("exec: \"" + executable + "\": executable file not found in $PATH");
