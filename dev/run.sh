@@ -173,8 +173,10 @@ mkdir -p "$dir/consul.d"
 chmod 700 "$dir/consul.d"
 echo $$ >"$dir/run.pid"
 
+_registry_home=$home
 . "$home/lib/launcher.sh"
 find_java
+java=$_registry_java
 
 declare http dns server serf_lan serf_wan frontend http2 dns2 server2 serf_lan2
 port http 8500 "the HTTP API"

@@ -23,7 +23,7 @@ fail() {
 
 # Adds the option $2 to every process of the distribution in $1. The tests would remove an environment variable.
 add_option() {
-    echo "user_flags=\"$2 \$user_flags\"" >>"$1/lib/launcher.sh"
+    echo "_registry_user_flags=\"$2 \$_registry_user_flags\"" >>"$1/lib/launcher.sh"
 }
 
 step_check() {

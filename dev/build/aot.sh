@@ -52,6 +52,7 @@ until is_free "$http" && is_free $((http + 10)) && is_free $((http + 20)) && is_
     [ "$http" -lt 32000 ] || skip "found no free ports"
 done
 
+_registry_home=$home
 . "$home/lib/launcher.sh"
 REGISTRY_JAVA=${REGISTRY_JAVA:-$JAVA_HOME}
 find_java
@@ -184,7 +185,6 @@ lead "?id=$self"
 use $((http + 30))
 use "$http"
 (
-    cache=
     set_heap 256m -XX:TieredStopAtLevel=1 -Djdk.reflect.useNativeAccessorOnly=true "-XX:AOTCacheOutput=$work/lib/cli.aot"
     export CONSUL_HTTP_ADDR="127.0.0.1:$http"
     exec_java registry.cli.AotTrainingMain "$home/lib/registry-cli.jar" members 'members -format=json' info 'catalog nodes' 'catalog services' \
@@ -210,7 +210,7 @@ trained=
 for name in agent cli; do
     made=$home/lib/$name.aot
     [ -s "$made" ] || skip "the training run wrote no cache: $(last_log_line "$name")"
-    printf '%s\n' "$jdk_build" >"$made.jdk"
+    printf '%s\n' "$_registry_jdk_build" >"$made.jdk"
     # Evict the file from the page cache. A file that was just written is cached in 2 MB folios, which the kernel maps
     # into a process in full. That adds 18 MB to the RSS of each process until the next boot.
     sync "$made" && dd if="$made" iflag=nocache count=0 2>/dev/null || true

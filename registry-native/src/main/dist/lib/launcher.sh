@@ -3,7 +3,7 @@
 
 # Selects the native executable in place of a JVM. NativeMain describes which of the JVM's options it applies.
 find_java() {
-    java=$home/runtime/bin/registry
+    _registry_java=$_registry_home/runtime/bin/registry
     # The young generation would otherwise be most of an agent's private memory.
-    user_flags="-XX:MaxNewSize=8m $user_flags"
+    _registry_user_flags="-XX:MaxNewSize=8m $_registry_user_flags"
 }

@@ -257,7 +257,7 @@ final class HostSettingsIT {
             Path process = Path.of("/proc/" + agent.pid());
             assertThat(process.resolve("comm")).hasContent("consul");
             assertThat(Files.readString(process.resolve("cmdline")))
-                    .startsWith("consul\0agent\0-config-file\0");
+                    .startsWith(consul + "\0agent\0-config-file\0");
             assertThat(agent.log().lines()).isNotEmpty().allMatch(line -> line.startsWith("{\"@"));
         }
     }

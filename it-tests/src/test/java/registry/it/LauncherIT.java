@@ -11,6 +11,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -212,6 +213,40 @@ class LauncherIT {
         assertThat(start(recordingJava(), List.of("sh", "-c", reload)).out())
                 .contains("-cp")
                 .doesNotContain("-Dgiven");
+    }
+
+    /** Reads the sources, to include every branch and the launchers of the native executable. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "registry-cli/src/main/dist/bin/registry",
+                "registry-cli/src/main/dist/lib/launcher.sh",
+                "registry-haproxy/src/main/dist/bin/registry-haproxy",
+                "registry-native/src/main/dist/lib/launcher.sh",
+                "registry-native/src/main/dist/runtime/bin/keytool"
+            })
+    void assignsOnlyReservedNames(String script) throws IOException {
+        // An assignment before `read` applies only to that command.
+        String code =
+                Files.readString(Path.of("..", script))
+                        .replaceAll("(?m)(^| )#.*|IFS=\\S*(?= read )|\"registry: .*", "");
+        var assignment =
+                Pattern.compile(
+                        "(?<=[\\s;&|({\"'])\\w+(?=:?=)|(?<=\\bfor )\\w+|(?<=\\b(read -r|read|unset) )\\w[\\w ]*");
+
+        assertThat(
+                        assignment
+                                .matcher(code)
+                                .results()
+                                .flatMap(names -> Stream.of(names.group().split(" "))))
+                .isNotEmpty()
+                .allMatch(name -> name.matches("_registry_\\w+|REGISTRY_JAVA_OPTS"));
+    }
+
+    @Test
+    void printsVersionWithoutJava() throws Exception {
+        assertThat(run(HOME, Map.of("REGISTRY_JAVA", "/bin/false"), "version").out())
+                .matches(VERSION);
     }
 
     /** Returns variables with a JVM option, and a "JVM" that prints its arguments and variables. */

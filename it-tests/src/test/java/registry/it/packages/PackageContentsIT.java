@@ -43,7 +43,7 @@ final class PackageContentsIT {
             for package in target/packages/*.deb; do dpkg-deb --extract "$package" root; done
             """;
 
-    private static final Pattern HOME_PATH = Pattern.compile("\\$home/([\\w./-]+)");
+    private static final Pattern HOME_PATH = Pattern.compile("\\$_registry_home/([\\w./-]+)");
 
     @TempDir private static Path directory;
 

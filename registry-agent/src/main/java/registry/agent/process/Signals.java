@@ -23,10 +23,15 @@ public final class Signals {
 
     private final CompletableFuture<Actions> started = new CompletableFuture<>();
 
-    /** Installs the SIGHUP and SIGUSR1 handlers. Call this before reading the configuration. */
+    /**
+     * Installs the SIGHUP, SIGUSR1 and SIGALRM handlers. Call this before reading the
+     * configuration.
+     */
     public Signals() {
         install("HUP", () -> started.join().reload().run());
         install("USR1", () -> started.join().logMetrics().run());
+        // Consul ignores this signal, which supervisors such as runit can send.
+        install("ALRM", () -> {});
     }
 
     /** Installs the SIGINT and SIGTERM handlers, which request an orderly shutdown. */

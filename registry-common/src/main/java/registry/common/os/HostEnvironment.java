@@ -1,6 +1,7 @@
 package registry.common.os;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -15,13 +16,14 @@ import java.util.stream.Stream;
  * gives child processes the original environment and open file limit.
  */
 public final class HostEnvironment {
-    private static final String SAVED_VARIABLE_PREFIX = "REGISTRY_HOST_";
+    /** The prefix of the variables that {@code for_java} in {@code launcher.sh} saves. */
+    private static final String SAVED_VARIABLE_PREFIX = "_registry_saved_";
 
     private HostEnvironment() {}
 
     /**
      * Changes the process name and command line, so that {@code ps} and {@code pidof} show the
-     * launcher's name and arguments instead of the JVM's.
+     * launcher's name, path and arguments instead of the JVM's.
      */
     public static void setProcessName(Class<?> main) {
         String name = System.getProperty("registry.command", "java");
@@ -32,7 +34,10 @@ public final class HostEnvironment {
             if (mainClassOffset < 0) {
                 return;
             }
-            String command = name + java.substring(mainClassOffset + main.getName().length());
+            byte[] path = System.getProperty("registry.launcher", name).getBytes(UTF_8);
+            String command =
+                    new String(path, ISO_8859_1)
+                            + java.substring(mainClassOffset + main.getName().length());
             String stat = Files.readString(Path.of("/proc/self/stat"), ISO_8859_1);
             // This is the arg_start field; see proc(5).
             String start = stat.substring(stat.lastIndexOf(')') + 2).split(" ")[45];
@@ -62,7 +67,7 @@ public final class HostEnvironment {
                         if (value.isEmpty()) {
                             environment.remove(originalName);
                         } else {
-                            environment.put(originalName, value);
+                            environment.put(originalName, value.substring(1));
                         }
                     }
                 });
