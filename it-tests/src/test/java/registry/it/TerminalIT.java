@@ -87,14 +87,7 @@ final class TerminalIT {
             })
     void tabCompletesCommandsFlagsNamesAndFiles(String shell, String setup) throws IOException {
         Files.createFile(directory.resolve("backup.snap"));
-        var builder =
-                new ProcessBuilder("script", "-qec", shell, "/dev/null")
-                        .directory(directory.toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("screen").toFile());
-        Launcher.removeConsulVariables(builder);
-        builder.environment().putAll(environment());
-        Process process = builder.start();
+        Process process = startInTerminal(shell);
         try (Writer keyboard = process.outputWriter()) {
             keyboard.write(setup + "\r");
             assertCompletes(keyboard, "wh\tw\t", "why", "web");
@@ -111,6 +104,34 @@ final class TerminalIT {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "bash --norc -i, true",
+        "zsh -f -i, bindkey -e && autoload compinit bashcompinit && compinit -u -D && bashcompinit"
+    })
+    void tabCompletesCommandsAndFlagsWithConsulsSetup(String shell, String setup)
+            throws IOException {
+        Process process = startInTerminal(shell);
+        try (Writer keyboard = process.outputWriter()) {
+            keyboard.write(setup + "; complete -C " + Launcher.registry() + " registry\r");
+            assertCompletes(keyboard, "kv g\t-rec\t", "kv", "get", "-recurse");
+        } finally {
+            process.descendants().forEach(ProcessHandle::destroyForcibly);
+            process.destroyForcibly();
+        }
+    }
+
+    private Process startInTerminal(String shell) throws IOException {
+        var builder =
+                new ProcessBuilder("script", "-qec", shell, "/dev/null")
+                        .directory(directory.toFile())
+                        .redirectErrorStream(true)
+                        .redirectOutput(directory.resolve("screen").toFile());
+        Launcher.removeConsulVariables(builder);
+        builder.environment().putAll(environment());
+        return builder.start();
     }
 
     /**

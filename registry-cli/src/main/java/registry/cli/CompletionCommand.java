@@ -51,20 +51,43 @@ final class CompletionCommand {
     static void run(CommandSpecs commands, Flags flags, Terminal terminal) {
         if (flags.isOn("suggest")) {
             List<String> words = flags.arguments().isEmpty() ? List.of("") : flags.arguments();
-            String current = words.getLast();
-            candidates(commands, words.subList(0, words.size() - 1), current, terminal).stream()
-                    .filter(candidate -> candidate.startsWith(current))
-                    // Omit names that contain control characters, because they cannot be passed to
-                    // the shell unchanged.
-                    .filter(candidate -> Terminal.printable(candidate, "").equals(candidate))
-                    .distinct()
-                    .sorted()
-                    .forEach(terminal::println);
+            suggest(commands, words, /* includesValues= */ true, terminal);
         } else if (SHELLS.contains(flags.argument())) {
             terminal.println(script(flags.argument()).stripTrailing());
         } else {
             throw CommandException.usageError("The shell must be bash, zsh or fish.");
         }
+    }
+
+    /**
+     * Completes {@code COMP_LINE} up to the cursor at {@code COMP_POINT}, for the {@code complete
+     * -C} line that Consul installs. Suggests only commands and flags, because the shell would
+     * insert untrusted names without quoting them.
+     */
+    static void completeLine(CommandSpecs commands, Terminal terminal) {
+        String line = terminal.variable("COMP_LINE");
+        String cursor = terminal.variable("COMP_POINT");
+        if (cursor.matches("[0-9]{1,9}")) {
+            line = line.substring(0, Math.min(line.length(), Integer.parseInt(cursor)));
+        }
+        List<String> words = Stream.of(line.stripLeading().split("\\s+", -1)).skip(1).toList();
+        if (!words.isEmpty()) {
+            suggest(commands, words, /* includesValues= */ false, terminal);
+        }
+    }
+
+    private static void suggest(
+            CommandSpecs commands, List<String> words, boolean includesValues, Terminal terminal) {
+        String current = words.getLast();
+        candidates(commands, words.subList(0, words.size() - 1), current, includesValues, terminal)
+                .stream()
+                .filter(candidate -> candidate.startsWith(current))
+                // Omit names that contain control characters, because they cannot be passed to
+                // the shell unchanged.
+                .filter(candidate -> Terminal.printable(candidate, "").equals(candidate))
+                .distinct()
+                .sorted()
+                .forEach(terminal::println);
     }
 
     static String script(String shell) {
@@ -79,7 +102,11 @@ final class CompletionCommand {
      * @param preceding the words between the program name and the current word
      */
     private static List<String> candidates(
-            CommandSpecs commands, List<String> preceding, String current, Terminal terminal) {
+            CommandSpecs commands,
+            List<String> preceding,
+            String current,
+            boolean includesValues,
+            Terminal terminal) {
         if (!preceding.isEmpty() && preceding.getFirst().equals("help")) {
             return commands.subcommands(String.join(" ", preceding.subList(1, preceding.size())));
         }
@@ -90,6 +117,9 @@ final class CompletionCommand {
             return args.isEmpty() ? commands.subcommands(command) : List.of();
         }
         Flags flags = commands.flags(command);
+        if (!includesValues) {
+            return current.startsWith("-") ? flagNames(flags, current).toList() : List.of();
+        }
         try (var agent = new AgentConnection(flags, terminal)) {
             return new CompletionCommand(command, flags, agent).complete(args, current).toList();
         } catch (Flags.UsageException | CommandException | UncheckedIOException e) {
@@ -109,12 +139,16 @@ final class CompletionCommand {
         }
         int equals = current.indexOf('=');
         if (equals < 0) {
-            String dashes = current.startsWith("--") ? "--" : "-";
-            return flags.names().stream().map(name -> dashes + name);
+            return flagNames(flags, current);
         }
         String flag = current.substring(0, equals);
         return flagValues(flagName(flag), current.substring(equals + 1))
                 .map(value -> flag + "=" + value);
+    }
+
+    private static Stream<String> flagNames(Flags flags, String current) {
+        String dashes = current.startsWith("--") ? "--" : "-";
+        return flags.names().stream().map(name -> dashes + name);
     }
 
     private static String flagName(String word) {

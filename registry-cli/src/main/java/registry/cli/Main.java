@@ -297,6 +297,11 @@ public final class Main {
             return 1;
         }
         List<String> path = COMMANDS.commandPath(args);
+        // A real command still runs, because the completion script of another program may call it.
+        if (path.isEmpty() && !terminal.variable("COMP_LINE").isEmpty()) {
+            CompletionCommand.completeLine(COMMANDS, terminal);
+            return 0;
+        }
         if (path.isEmpty()) {
             terminal.printError(
                     first.isEmpty() || first.equals("help")

@@ -66,6 +66,38 @@ class CompletionCommandTest {
         assertThat(suggest(typed)).isEqualTo(new CommandLine.Result(0, output, ""));
     }
 
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    consul k | '' | keygen keyring kv
+                    /usr/bin/consul  operator raft li | 99 | list-peers
+                    'consul tls ' | 11 | ca cert
+                    consul mem -wan | 10 | members
+                    consul kv get -stale -rec | x | -recurse
+                    consul kv get a | '' | ''
+                    consul watch -service=w | '' | ''
+                    consul nonsense k | '' | ''
+                    consul | 0 | ''
+                    """)
+    void completesOnlyCommandsAndFlagsForConsulsSetup(String typed, String cursor, String words) {
+        line.variable("COMP_LINE", typed).variable("COMP_POINT", cursor);
+        String output = words.isEmpty() ? "" : words.replace(' ', '\n') + "\n";
+
+        // Bash passes three arguments. Zsh and Fish pass none.
+        assertThat(line.run("consul", "current", "previous"))
+                .isEqualTo(line.run())
+                .isEqualTo(new CommandLine.Result(0, output, ""));
+        assertThat(line.requests()).isEmpty();
+    }
+
+    @Test
+    void runsCommandForCompletionScriptOfAnotherProgram() {
+        line.variable("COMP_LINE", "deploy w").on("GET /v1/catalog/services", 200, "{\"web\":[]}");
+        assertThat(line.run("catalog", "services").out()).isEqualTo("web\n");
+    }
+
     @Test
     void sendsTokenFromEnvironmentOrCommandLine() {
         line.variable("CONSUL_HTTP_TOKEN", "from-environment");
