@@ -13,6 +13,7 @@ import registry.api.json.Json;
 import registry.common.os.DiskIo;
 import registry.common.os.HostEnvironment;
 import registry.common.os.OutputTail;
+import registry.common.os.ProcessTrees;
 import registry.common.os.Subprocesses;
 
 /**
@@ -47,17 +48,11 @@ public record ScriptWatchHandler(
     @Override
     public boolean handle(long index, JsonNode result) throws IOException, InterruptedException {
         DiskIo.run(() -> requireExecutable(command.getFirst()));
-        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(command));
-        builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
-        if (output == null) {
-            builder.redirectOutput(Redirect.INHERIT).redirectError(Redirect.INHERIT);
-        } else {
-            builder.redirectErrorStream(true);
-        }
-        Process process = DiskIo.call(builder::start);
+        List<Process> pipeline = DiskIo.call(() -> start(index));
+        Process process = pipeline.getFirst();
         try {
             var outputTail = new OutputTail(MAX_OUTPUT_BYTES);
-            Thread reader = outputTail.read(process.getInputStream());
+            Thread reader = outputTail.read(pipeline.getLast().getInputStream());
             onStart.accept(process.toHandle());
             writeInput(process, result);
             if (timeout != null && !process.waitFor(timeout)) {
@@ -76,10 +71,25 @@ public record ScriptWatchHandler(
         } finally {
             // The command is still running after a timeout or an interrupt.
             if (process.isAlive()) {
-                process.descendants().forEach(ProcessHandle::destroyForcibly);
-                process.destroyForcibly();
+                ProcessTrees.kill(process.toHandle());
             }
         }
+    }
+
+    /** Starts a pipeline whose first process is the command, and whose last one has its output. */
+    private List<Process> start(long index) throws IOException {
+        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(command));
+        builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
+        if (output == null) {
+            return List.of(
+                    builder.redirectOutput(Redirect.INHERIT)
+                            .redirectError(Redirect.INHERIT)
+                            .start());
+        }
+        // The JDK closes the pipe of a process that exits, so its children would get SIGPIPE, even
+        // while they clean up. cat keeps the pipe open until the last child has closed it.
+        return ProcessBuilder.startPipeline(
+                List.of(builder.redirectErrorStream(true), new ProcessBuilder("/bin/cat")));
     }
 
     /**

@@ -264,6 +264,28 @@ class WatchRunnerTest {
         awaitExits("pids");
     }
 
+    /**
+     * While its reaper is blocked, the JDK gives a PID's exit status to the next user of that PID.
+     */
+    @Test
+    void backgroundChildOfHandlerDoesNotBlockProcessReaper() throws Exception {
+        var started = new ArrayList<ProcessHandle>();
+        var child = new ArrayList<String>();
+        List<String> command = ScriptWatchHandler.inShell("sleep 600 & echo $!; sleep 0.2");
+        new ScriptWatchHandler(command, child::add, null, started::add)
+                .handle(0, Json.mapper().nullNode());
+
+        String reaper = "process reaper (pid %d)".formatted(started.getFirst().pid());
+        try {
+            await().until(() ->
+                    Thread.getAllStackTraces().keySet().stream()
+                            .noneMatch(thread -> thread.getName().equals(reaper)));
+        } finally {
+            ProcessHandle.of(Long.parseLong(child.getFirst().strip()))
+                    .ifPresent(ProcessHandle::destroy);
+        }
+    }
+
     // A health watch relies on this when it is stopped.
     @Test
     void interruptKillsCommand() {

@@ -36,12 +36,8 @@ public final class OutputTail {
                 .start(() -> {
                     byte[] buffer = new byte[4096];
                     try (in) {
-                        // When a process exits, the JDK takes this lock and closes the pipe. The
-                        // remaining children would then get SIGPIPE, even while they clean up.
-                        synchronized (in) {
-                            for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-                                write(buffer, n);
-                            }
+                        for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+                            write(buffer, n);
                         }
                     } catch (IOException e) {
                         // The pipe was closed because the process was killed.
