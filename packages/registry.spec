@@ -119,8 +119,9 @@ if [ -e %{saved_user} ]; then
     IFS=: read -r _ _ uid gid comment home shell groups <%{saved_user}
     if ! getent passwd consul >/dev/null; then
         getent group "$gid" >/dev/null || groupadd --system --gid "$gid" consul
-        useradd --system --uid "$uid" --gid "$gid" --groups "$groups" --home-dir "$home" --shell "$shell" \
-            --comment "$comment" consul
+        useradd --system --uid "$uid" --gid "$gid" --home-dir "$home" --shell "$shell" --comment "$comment" consul
+        # This is a separate step, so that the user keeps its IDs even if a group cannot be resolved.
+        usermod --groups "$groups" consul
     fi
     for file in %{consul_files}; do
         [ -e $file ] || [ ! -e $file.registry-save ] || mv -T $file.registry-save $file || exit
