@@ -54,7 +54,7 @@ class GuideSymlinksTest {
         sh("echo key >agent/node-key.pem");
         sh(block);
         assertThat(asAgent("cat agent/node-key.pem")).isEqualTo("key\n");
-        assertThat(sh("stat -c %a agent/node-key.pem")).isEqualTo("640\n");
+        assertThat(sh("stat -c %U:%a agent/node-key.pem")).isEqualTo("root:640\n");
 
         asAgent("ln -s $PWD/private agent/linked-key.pem");
         trySh(block);
