@@ -11,8 +11,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -59,9 +64,8 @@ public final class WatchRunner implements AutoCloseable {
     @GuardedBy("this")
     private List<RunningWatch> running = List.of();
 
-    /** The scripts that outlive their watches. The list can include some that have exited. */
-    @GuardedBy("this")
-    private final List<ProcessHandle> scripts = new ArrayList<>();
+    /** The starting and running scripts, including those of stopped watches. */
+    private final Set<CompletableFuture<ProcessHandle>> scripts = ConcurrentHashMap.newKeySet();
 
     @GuardedBy("this")
     private boolean isClosed;
@@ -242,11 +246,20 @@ public final class WatchRunner implements AutoCloseable {
         if (definition.type().equals(HealthWatch.TYPE)) {
             return new ScriptWatchHandler(command, logOutput, NOTIFICATION_TIMEOUT, _ -> {});
         }
-        var script = new ScriptWatchHandler(command, logOutput, /* timeout= */ null, this::track);
         return (index, result) -> {
+            CompletableFuture<ProcessHandle> process = registerScript();
+            var script =
+                    new ScriptWatchHandler(
+                            command, logOutput, /* timeout= */ null, process::complete);
             // An interrupt would kill the script, so the call gets its own thread.
             var call = new FutureTask<>(() -> handle(definition, script, index, result));
-            Thread.ofVirtual().name("watch-handler").start(call);
+            Thread.ofVirtual()
+                    .name("watch-handler")
+                    .start(() -> {
+                        call.run();
+                        process.cancel(false);
+                        scripts.remove(process);
+                    });
             try {
                 return call.get();
             } catch (ExecutionException e) {
@@ -255,17 +268,27 @@ public final class WatchRunner implements AutoCloseable {
         };
     }
 
-    private synchronized void track(ProcessHandle script) {
-        scripts.removeIf(earlier -> !earlier.isAlive());
-        scripts.add(script);
+    /** Registers a script before it starts, so that {@link #close} cannot miss it. */
+    private synchronized CompletableFuture<ProcessHandle> registerScript()
+            throws InterruptedException {
         if (isClosed) {
-            terminateScripts();
+            throw new InterruptedException();
         }
+        var process = new CompletableFuture<ProcessHandle>();
+        scripts.add(process);
+        return process;
     }
 
-    private synchronized void terminateScripts() {
-        List<ProcessHandle> alive = scripts.stream().filter(ProcessHandle::isAlive).toList();
-        scripts.clear();
+    private void terminateScripts() {
+        var alive = new ArrayList<ProcessHandle>();
+        for (CompletableFuture<ProcessHandle> script : scripts) {
+            try {
+                alive.add(script.orTimeout(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).join());
+            } catch (CancellationException | CompletionException e) {
+                // The script failed to start, or its disk hangs.
+            }
+        }
+        alive.removeIf(script -> !script.isAlive());
         for (ProcessHandle script : alive) {
             log.warn(
                     "terminating watch handler because the agent is stopping: pid={}",
