@@ -11,6 +11,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.RecordComponent;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -304,6 +305,12 @@ class ExtremeValuesTest {
             for (int round = 0;
                     round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverSucceeded.isEmpty());
                     round++) {
+                if (neverSucceeded.contains("PUT /v1/acl/bootstrap")) {
+                    // A bootstrap needs the reset file once another request has created a token.
+                    Files.writeString(
+                            dataDir.resolve("acl-bootstrap-reset"),
+                            Long.toString(test.state().index("acl-bootstrap")));
+                }
                 List<ServerRoute<?>> writes =
                         routes.stream()
                                 .filter(route -> route.kind() != RpcRoute.Kind.QUERY)
