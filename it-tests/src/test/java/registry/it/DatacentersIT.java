@@ -1,9 +1,13 @@
 package registry.it;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -114,6 +118,76 @@ final class DatacentersIT {
 
         dc1.send("PUT", "/v1/catalog/register", service.formatted("near", "10.1.0.1"));
         assertThat(dc1.get("/v1/health/service/api?passing&dc=any").text()).contains("10.1.0.1");
+    }
+
+    @Test
+    void haproxyFailsOverToRemoteDatacenterWithoutFailedRequests(@TempDir Path files)
+            throws Exception {
+        int port = Ports.free(1)[0];
+        String config =
+                """
+                agents: http://%s
+                data_dir: haproxy
+                haproxy: {config: haproxy/haproxy.cfg, socket: haproxy/admin.sock}
+                services:
+                  shop: {bind: "127.0.0.1:%d", backup: dc2}
+                """
+                        .formatted(dc1.http(), port);
+        Path configFile = Files.writeString(files.resolve("haproxy.yaml"), config);
+        HttpServer near = startShop(dc1, "near");
+        HttpServer far = startShop(dc2, "far");
+        Process controller = Launcher.startRegistryHaproxy(configFile, files.resolve("log"));
+        try {
+            List<String> status =
+                    List.of(
+                            Launcher.registryHaproxy().toString(),
+                            "status",
+                            "-config=" + configFile);
+            await().untilAsserted(() ->
+                    assertThat(Launcher.run(status, Map.of(), "").all())
+                            .containsPattern(":" + near.getAddress().getPort() + " .* up ")
+                            .containsPattern(":" + far.getAddress().getPort() + " .* up "));
+            long start = System.nanoTime();
+            try (var load = new SteadyLoad(port, /* perSecond= */ 50)) {
+                await().until(() -> load.hasSeen("near", start));
+                assertThat(load.hasSeen("far", start)).as("backup used too early").isFalse();
+
+                near.stop(0);
+                int sentBeforeStop = load.sent();
+                await().until(() -> dc1.getJson("/v1/health/service/shop?passing").isEmpty());
+                long critical = System.nanoTime();
+                await().until(() -> load.hasSeen("far", critical));
+                load.stop();
+                assertThat(load.failuresAfter(sentBeforeStop)).isEmpty();
+            }
+        } finally {
+            controller.destroy();
+            controller.waitFor();
+            // Another test expects dc2 to be healthy.
+            dc2.put("/v1/agent/service/deregister/shop", "");
+            near.stop(0);
+            far.stop(0);
+        }
+    }
+
+    /** Starts and registers an instance of the service "shop" that responds with {@code body}. */
+    private static HttpServer startShop(AgentProcess agent, String body) throws Exception {
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    exchange.sendResponseHeaders(200, body.length());
+                    exchange.getResponseBody().write(body.getBytes(UTF_8));
+                    exchange.close();
+                });
+        server.start();
+        String service =
+                """
+                {"Name":"shop","Port":%1$d,"Check":{"HTTP":"http://127.0.0.1:%1$d","Interval":"1s"}}\
+                """;
+        agent.put("/v1/agent/service/register", service.formatted(server.getAddress().getPort()));
+        return server;
     }
 
     @Test
