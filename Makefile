@@ -4,7 +4,6 @@
 #   P=registry.server.kv  the package or class to mutate (mutation)
 #   SEED=N              repeat the random choices of an earlier run (soak, fuzz)
 #   MINUTES=20          run each soak test for this long instead of one minute, and each fuzz target for a quarter of it
-#   SITES=2             start two datacenters (run)
 #   AOT=no              skip the AOT caches, which saves up to a minute (build, it)
 #   GRAALVM_HOME=DIR    Mandrel 25 or GraalVM Community 25 (native, native-test, native-metadata)
 #   DOCKER=podman       the container engine (images, images-test)
@@ -80,7 +79,7 @@ $(AOT_STAMP): $(STAMP)
 	@sh dev/build/aot.sh $(HOME_DIR)
 	@touch $@
 
-run: ## start a demo: an agent, three backends, HAProxy and registry-haproxy
+run: ## start a demo: three servers, three backends, HAProxy and registry-haproxy
 	@dev/install/build-tools.sh haproxy
 	@$(MAKE) -s build
 	@exec env JAVA_HOME="$$(sh dev/build/find-jdk.sh)" dev/run.sh
