@@ -6,9 +6,9 @@ const sections = {
   'Overview': 'index',
   'Getting started': {
     'Quick start': 'getting-started/quick-start',
+    'Run a cluster on one host': 'getting-started/local-cluster',
     'Install': 'getting-started/install',
     'Deploy a five-host cluster': 'getting-started/cluster',
-    'Run a cluster on one host': 'getting-started/local-cluster',
   },
   'Concepts': {
     'Architecture': 'concepts/architecture',

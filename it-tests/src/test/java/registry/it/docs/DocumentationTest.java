@@ -52,12 +52,13 @@ final class DocumentationTest {
             Pattern.compile("\\]\\((?!\\w+:|[./]+releases/latest)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
 
     /**
-     * The pages whose commands are run by a dedicated test: {@code QuickStartIT}, {@code
+     * The pages whose commands are run by a dedicated test: {@code TutorialsIT}, {@code
      * MigrationGuideIT} or {@code dev/test/packages-test.sh}.
      */
     private static final List<String> PAGES_WITH_OWN_TEST =
             List.of(
                     "getting-started/quick-start.md",
+                    "getting-started/local-cluster.md",
                     "getting-started/install.md",
                     "getting-started/cluster.md",
                     "guides/upgrade.md",
