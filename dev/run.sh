@@ -175,7 +175,7 @@ require_running() {
     done
 }
 
-# Stops the processes left behind by a demo that was killed. Their command lines contain the demo's directory.
+# Cleans up after a demo that was killed. The command lines of its processes contain the demo's directory.
 stop_earlier_run() {
     local file pid
     for file in "$dir"/*.pid; do
@@ -183,6 +183,9 @@ stop_earlier_run() {
             say "stopping $(basename "$file" .pid) from an earlier run: pid $pid"
             terminate KILL "$pid"
         fi
+    done
+    for file in /tmp/registry-demo.*; do
+        [[ ! $file/run -ef $dir ]] || rm -rf "$file"
     done
 }
 
