@@ -15,12 +15,14 @@ import com.ecwid.consul.v1.ConsulClient;
 import com.ecwid.consul.v1.QueryParams;
 import com.ecwid.consul.v1.agent.model.Member;
 import com.ecwid.consul.v1.catalog.CatalogNodesRequest;
+import com.ecwid.consul.v1.health.HealthServicesRequest;
 import com.ecwid.consul.v1.health.model.Check;
 import com.ecwid.consul.v1.kv.model.PutParams;
 import com.ecwid.consul.v1.session.model.NewSession;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
 import java.net.ConnectException;
 import java.net.Socket;
 import java.net.URI;
@@ -36,7 +38,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -52,6 +56,7 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import registry.test.Agent;
 import registry.test.Agent.State;
+import registry.test.ServiceInstance;
 import registry.test.TestCluster;
 import registry.test.TestClusterExtension;
 
@@ -107,6 +112,77 @@ class TestClusterIT {
         assertArrayEquals(new byte[] {0, -1}, Base64.getDecoder().decode(binary));
         var node = client(cluster.agent("s1")).getCatalogNode("c1", QueryParams.DEFAULT).getValue();
         assertEquals(List.of("v\"1"), node.getServices().get("web").getTags());
+    }
+
+    @Test
+    void catalogShowsEachRandomChangeOfInstances() {
+        long seed = Long.getLong("registry.seed", 1);
+        var random = new Random(seed);
+        var instances = new HashMap<String, ServiceInstance>();
+        var expected = new HashMap<String, String>();
+        for (int step = 0; step < 80; step++) {
+            Agent agent = random.nextBoolean() ? c1 : cluster.agent("s2");
+            String id = random.nextBoolean() ? "web" : "a b/ü?%+";
+            String key = agent + "/" + id;
+            switch (expected.containsKey(key) ? random.nextInt(4) : 0) {
+                case 0 -> {
+                    int port = 80 + random.nextInt(2);
+                    instances.put(key, agent.registerInstance("web", id, port, "v" + step));
+                    assertEquals(id, instances.get(key).id());
+                    expected.put(key, port + " [v" + step + "] [PASSING]");
+                }
+                case 1 -> {
+                    instances.get(key).fail();
+                    expected.put(key, expected.get(key).replace("PASSING", "CRITICAL"));
+                }
+                case 2 -> {
+                    instances.get(key).recover();
+                    expected.put(key, expected.get(key).replace("CRITICAL", "PASSING"));
+                }
+                default -> {
+                    instances.get(key).deregister();
+                    expected.remove(key);
+                }
+            }
+            assertEquals(expected, webInstances(), "seed " + seed + ", step " + step);
+        }
+    }
+
+    @Test
+    void removedInstanceRejectsChanges() {
+        ServiceInstance web = c1.registerInstance("web", "web-1", 80);
+        cluster.reset();
+
+        assertFails(IllegalStateException.class, "web-1", web::fail);
+        assertFails(IllegalStateException.class, "web-1", web::recover);
+        assertFails(IllegalStateException.class, "web-1", web::deregister);
+        assertEquals(Map.of(), webInstances());
+    }
+
+    @Test
+    void instanceKeepsStatusAcrossRestartAndChangesDuringElection() {
+        ServiceInstance web = c1.registerInstance("web", "web-1", 80);
+        web.fail();
+        c1.kill();
+        assertThrows(UncheckedIOException.class, web::recover);
+        c1.start();
+        assertEquals(Map.of("c1/web-1", "80 [] [CRITICAL]"), webInstances());
+
+        cluster.awaitLeader().isolate();
+        web.recover();
+        assertEquals(Map.of("c1/web-1", "80 [] [PASSING]"), webInstances());
+    }
+
+    @Tag("soak")
+    @Test
+    void changeOfInstanceTimesOutOnIsolatedAgent() {
+        ServiceInstance web = c1.registerInstance("web", "web-1", 80);
+        c1.isolate();
+
+        assertFails(
+                IllegalStateException.class,
+                "timed out waiting for the critical check of instance web-1 of c1",
+                web::fail);
     }
 
     @Test
@@ -347,6 +423,9 @@ class TestClusterIT {
             assertEquals(server.http(), plain.http());
             plain.putKey("color", "blue");
             server.registerService("web", 80);
+            ServiceInstance db = server.registerInstance("db", "db-1", 5432);
+            db.fail();
+            db.deregister();
             String read = "kv/color?token=" + plain.token();
             assertEquals(200, send(server, "GET", read, "").statusCode());
             assertEquals(403, send(server, "PUT", "kv/color", "").statusCode());
@@ -416,6 +495,25 @@ class TestClusterIT {
                 .filter(check -> check.getCheckId().equals("serfHealth"))
                 .map(Check::getNode)
                 .collect(Collectors.toSet());
+    }
+
+    /** Returns the port, tags and check statuses of each instance of {@code web}. */
+    private static Map<String, String> webInstances() {
+        var instances = new HashMap<String, String>();
+        var request = HealthServicesRequest.newBuilder().build();
+        for (var entry :
+                client(cluster.awaitLeader()).getHealthServices("web", request).getValue()) {
+            var service = entry.getService();
+            var statuses =
+                    entry.getChecks().stream()
+                            .filter(check -> check.getServiceId().equals(service.getId()))
+                            .map(Check::getStatus)
+                            .toList();
+            instances.put(
+                    entry.getNode().getNode() + "/" + service.getId(),
+                    service.getPort() + " " + service.getTags() + " " + statuses);
+        }
+        return instances;
     }
 
     /** Returns the names of all nodes, services and checks. */

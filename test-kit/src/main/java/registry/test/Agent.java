@@ -4,17 +4,19 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 
 /**
  * A server or client agent of a {@link TestCluster}, whose class comment describes blocking and
  * errors. An agent keeps its addresses when it is restarted or wiped.
  */
 public final class Agent {
-    private static final Duration REGISTRATION_TIMEOUT = Duration.ofMinutes(1);
+    private static final Duration CATALOG_TIMEOUT = Duration.ofMinutes(1);
     private static final int POLL_INTERVAL_MILLIS = 10;
 
     /** The state of an agent's process. */
@@ -145,15 +147,37 @@ public final class Agent {
                 Json.write(Map.of("Name", service, "Port", port, "Tags", List.of(tags)));
         cluster.callAgent(
                 "PUT", http().resolve("/v1/agent/service/register"), definition.getBytes(UTF_8));
-        long deadlineNanos = System.nanoTime() + REGISTRATION_TIMEOUT.toNanos();
-        while (!catalogPort(service).equals(Integer.toString(port))) {
+        awaitCatalog(
+                "service " + service, () -> catalogPort(service).equals(Integer.toString(port)));
+    }
+
+    /**
+     * Registers a service instance with a passing check on this agent, and waits until both are in
+     * the catalog. The check keeps its status until the test changes it. {@link ServiceInstance}
+     * describes the timeout and errors.
+     *
+     * @param service the name of the service
+     * @param id the ID of the instance, which replaces any instance with that ID on this agent
+     * @param port the port of the instance, on which nothing has to listen
+     * @param tags the tags of the instance
+     * @return the instance, which the test can fail, recover and deregister
+     */
+    public ServiceInstance registerInstance(String service, String id, int port, String... tags) {
+        var instance = new ServiceInstance(cluster, this, id);
+        instance.register(service, port, List.of(tags));
+        return instance;
+    }
+
+    void awaitCatalog(String change, BooleanSupplier isInCatalog) {
+        long deadlineNanos = System.nanoTime() + CATALOG_TIMEOUT.toNanos();
+        while (!isInCatalog.getAsBoolean()) {
             if (System.nanoTime() - deadlineNanos > 0) {
                 throw new IllegalStateException(
-                        "timed out waiting for service %s of %s to reach the catalog"
-                                .formatted(service, name));
+                        "timed out waiting for %s of %s to reach the catalog; check that the agent can reach a leader"
+                                .formatted(change, name));
             }
             ClusterProcess.unchecked(
-                    "wait for service " + service,
+                    "wait for " + change,
                     () -> {
                         Thread.sleep(POLL_INTERVAL_MILLIS);
                         return true;
@@ -162,9 +186,19 @@ public final class Agent {
     }
 
     private String catalogPort(String service) {
-        String node =
-                cluster.callAgent("GET", http().resolve("/v1/catalog/node/" + name), new byte[0]);
-        return Json.parse(node).get("Services").get(service).get("Port").text();
+        return readNode("catalog").get("Services").get(service).get("Port").text();
+    }
+
+    /** Reads this node from the {@code catalog} or {@code health} endpoint. */
+    Json readNode(String endpoint) {
+        return Json.parse(
+                cluster.callAgent("GET", apiUri(endpoint + "/node/" + name), new byte[0]));
+    }
+
+    /** Returns the URI of an unescaped path below {@code /v1/}. */
+    URI apiUri(String path) {
+        String escaped = URLEncoder.encode(path, UTF_8).replace("+", "%20").replace("%2F", "/");
+        return URI.create(http() + "/v1/" + escaped);
     }
 
     @Override

@@ -7,18 +7,20 @@ import com.fasterxml.jackson.core.JsonToken;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
- * A parsed JSON value: an object's fields, or the text of a scalar. Arrays are skipped, because the
- * responses that this library reads need none. The published jar contains a relocated copy of the
- * parser, so that it does not conflict with the application's version of Jackson.
+ * A parsed JSON value: an object's fields, an array's elements, or the text of a scalar. The
+ * published jar contains a relocated copy of the parser, so that it does not conflict with the
+ * application's version of Jackson.
  */
-record Json(Map<String, Json> fields, String text) {
+record Json(Map<String, Json> fields, List<Json> elements, String text) {
     private static final JsonFactory FACTORY = new JsonFactory();
-    private static final Json MISSING = new Json(Map.of(), "");
+    private static final Json MISSING = new Json(Map.of(), List.of(), "");
 
     /** Returns a field, or an empty value if there is no such field. */
     Json get(String name) {
@@ -34,29 +36,29 @@ record Json(Map<String, Json> fields, String text) {
     }
 
     private static Json read(JsonParser parser) throws IOException {
-        if (parser.currentToken() != JsonToken.START_OBJECT) {
-            String text = parser.getValueAsString("");
-            parser.skipChildren();
-            return new Json(Map.of(), text);
+        if (parser.currentToken().isScalarValue()) {
+            return new Json(Map.of(), List.of(), parser.getValueAsString(""));
+        }
+        if (parser.currentToken() == JsonToken.START_ARRAY) {
+            var elements = new ArrayList<Json>();
+            while (parser.nextToken() != JsonToken.END_ARRAY) {
+                elements.add(read(parser));
+            }
+            return new Json(Map.of(), elements, "");
         }
         var fields = new LinkedHashMap<String, Json>();
         for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
             parser.nextToken();
             fields.put(name, read(parser));
         }
-        return new Json(fields, "");
+        return new Json(fields, List.of(), "");
     }
 
-    /** Encodes an object whose values are integers, strings, or nested collections of them. */
+    /** Encodes an object whose values are integers, strings, or nested maps and collections. */
     static String write(Map<String, ?> object) {
         var text = new StringWriter();
         try (JsonGenerator out = FACTORY.createGenerator(text)) {
-            out.writeStartObject();
-            for (Map.Entry<String, ?> field : object.entrySet()) {
-                out.writeFieldName(field.getKey());
-                write(field.getValue(), out);
-            }
-            out.writeEndObject();
+            write(object, out);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -64,7 +66,14 @@ record Json(Map<String, Json> fields, String text) {
     }
 
     private static void write(Object value, JsonGenerator out) throws IOException {
-        if (value instanceof Collection<?> elements) {
+        if (value instanceof Map<?, ?> object) {
+            out.writeStartObject();
+            for (Map.Entry<?, ?> field : object.entrySet()) {
+                out.writeFieldName(field.getKey().toString());
+                write(field.getValue(), out);
+            }
+            out.writeEndObject();
+        } else if (value instanceof Collection<?> elements) {
             out.writeStartArray();
             for (Object element : elements) {
                 write(element, out);

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.PrintStream;
 import java.net.URI;
-import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -274,9 +273,7 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
      * @param value the value
      */
     public void putKey(String key, byte[] value) {
-        String path = URLEncoder.encode(key, UTF_8).replace("+", "%20").replace("%2F", "/");
-        URI uri = URI.create(awaitLeader().http() + "/v1/kv/" + path);
-        running().process().callAgent("PUT", uri, value);
+        running().process().callAgent("PUT", awaitLeader().apiUri("kv/" + key), value);
     }
 
     /**

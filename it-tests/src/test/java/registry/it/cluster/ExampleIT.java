@@ -10,6 +10,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import registry.test.ServiceInstance;
 import registry.test.TestClusterExtension;
 
 @Tag("core")
@@ -30,6 +31,19 @@ final class ExampleIT {
 
         assertThat(get(registry, "/v1/kv/color?raw")).isEqualTo("blue");
         assertThat(get(registry, "/v1/health/service/web?passing")).contains("\"Node\":\"c1\"");
+    }
+
+    @Test
+    void failedInstanceIsNotDiscovered(URI registry) throws IOException {
+        ServiceInstance first = cluster.agent("c1").registerInstance("web", "web-1", 8081);
+        cluster.agent("c1").registerInstance("web", "web-2", 8082);
+        String healthy = "/v1/health/service/web?passing";
+
+        first.fail();
+        assertThat(get(registry, healthy)).contains("web-2").doesNotContain("web-1");
+
+        first.recover();
+        assertThat(get(registry, healthy)).contains("web-1", "web-2");
     }
 
     /** Stands in for your application code. */
