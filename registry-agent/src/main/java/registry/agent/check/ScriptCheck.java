@@ -10,7 +10,8 @@ import registry.common.os.Subprocesses;
 
 /**
  * A check that runs a local command. Exit status 0 is passing, 1 is a warning, and anything else is
- * critical. The check's output is the last part of the command's combined stdout and stderr.
+ * critical. The check's output is the last part of the command's combined stdout and stderr. If the
+ * command fails without output, the check reports its exit status.
  */
 public record ScriptCheck() implements Check {
     @Override
@@ -35,10 +36,14 @@ public record ScriptCheck() implements Check {
     }
 
     static CheckResult result(int exit, OutputTail output) {
+        String text =
+                exit != 0 && output.total() == 0
+                        ? "exit status " + exit
+                        : output.textWithTruncationNote();
         return switch (exit) {
-            case 0 -> CheckResult.passing(output.textWithTruncationNote());
-            case 1 -> CheckResult.warning(output.textWithTruncationNote());
-            default -> CheckResult.critical(output.textWithTruncationNote());
+            case 0 -> CheckResult.passing(text);
+            case 1 -> CheckResult.warning(text);
+            default -> CheckResult.critical(text);
         };
     }
 

@@ -23,6 +23,20 @@ class ScriptCheckTest {
         assertThat(sh("exit " + exit).status()).isEqualTo(status);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "exit 0, ''",
+        "exit 1, exit status 1",
+        "no-such-program >/dev/null 2>&1, exit status 127",
+        "printf down; exit 2, down",
+        "printf down >&2; exit 1, down",
+        "printf %1s; exit 2, ' '"
+    })
+    void reportsExitStatusOnlyForFailureWithoutOutput(String script, String output)
+            throws Exception {
+        assertThat(sh(script).output()).isEqualTo(output);
+    }
+
     @Test
     void capturesStdoutAndStderrInOrder() throws Exception {
         assertThat(sh("echo one; echo two >&2; echo three"))

@@ -100,7 +100,7 @@ function describeCause(cause) {
         return `In maintenance: ${Output}`;
     }
     const prefix = Changes > 0 ? `${Changes} changes in a minute: ` : '';
-    return prefix + (Output || `${cause.Name} has no output yet`);
+    return prefix + (Output || `${cause.Name} has no output`);
 }
 
 /** The failing checks, each with the instances that it affects and its output. */
