@@ -16,6 +16,9 @@ public final class ErrorTexts {
     /** The start of the message that rejects a new agent under the name of a protected node. */
     public static final String NAME_RESERVED = "the node name belongs to another installation";
 
+    public static final String REMOTE_SCRIPTS_DISABLED =
+            "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true";
+
     private ErrorTexts() {}
 
     /** Returns whether a request failed because the agent could not reach a leader. */
@@ -33,6 +36,10 @@ public final class ErrorTexts {
 
     public static boolean reportsReservedName(String text) {
         return text.contains(NAME_RESERVED);
+    }
+
+    public static boolean reportsRemoteScriptsDisabled(String text) {
+        return text.contains(REMOTE_SCRIPTS_DISABLED);
     }
 
     public static boolean reportsUnknownToken(String text) {

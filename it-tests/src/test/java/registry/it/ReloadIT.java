@@ -23,6 +23,8 @@ import org.junit.jupiter.api.io.TempDir;
  * configuration.
  */
 final class ReloadIT {
+    private static final String NO_FILES_WARNING = "no configuration files to reload";
+
     @TempDir private Path consulD;
     @AutoClose private AgentProcess agent;
 
@@ -125,7 +127,37 @@ final class ReloadIT {
         writeConfig("key.json", "{'encrypt': '" + next + "'}");
         put("/v1/agent/reload", "");
         await().until(() -> agent.log().contains("reloaded"));
-        assertThat(agent.log()).doesNotContain("need a restart");
+        assertThat(agent.log()).doesNotContain("need a restart", NO_FILES_WARNING);
+    }
+
+    @Test
+    void warnsWhenAgentHasNoConfigurationFiles() {
+        // Replaces "-config-file FILE" with "-hcl CONTENTS".
+        var inlineConfig = List.of("sh", "-c", "exec \"$0\" agent -hcl \"$(cat \"$3\")\"");
+        try (AgentProcess bare = AgentProcess.agent().commandPrefix(inlineConfig).start()) {
+            assertThat(bare.log()).doesNotContain(NO_FILES_WARNING);
+
+            assertThat(bare.cli("reload").exit()).isZero();
+
+            await().until(() -> bare.log().contains("reloaded configuration"));
+            assertThat(bare.log()).containsPattern("WARN.*" + NO_FILES_WARNING + ".*-config-dir");
+        }
+    }
+
+    @Test
+    void loadsRejectedScriptCheckAsTheCliAdvises() throws Exception {
+        writeConfig(
+                "job.json",
+                "{'service': {'name': 'job', 'check': {'args': ['false'], 'interval': '1s'}}}");
+        Launcher.Result register =
+                agent.cli("services", "register", consulD.resolve("job.json").toString());
+        assertThat(register.exit()).isEqualTo(1);
+        assertThat(register.err()).contains("Scripts are disabled", "-config-dir", "reload");
+
+        put("/v1/agent/reload", "");
+        await().untilAsserted(() ->
+                assertThat(check("service:job").path("Output").asText())
+                        .isEqualTo("exit status 1"));
     }
 
     /** Runs the commands of {@code systemctl reload registry}. */

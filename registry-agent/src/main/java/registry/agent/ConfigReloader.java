@@ -60,6 +60,10 @@ record ConfigReloader(
         } catch (ConfigException e) {
             throw new ApiException(ApiException.Kind.INTERNAL, String.valueOf(e.getMessage()), e);
         }
+        if (sources.paths().isEmpty()) {
+            log.warn(
+                    "no configuration files to reload; to load files, restart the agent with -config-dir or -config-file");
+        }
         reloaded.warnings().forEach(warning -> log.warn("{}", warning));
         reloaded.errors().forEach(error -> log.error("{}", error));
         AgentConfig next = reloaded.config();

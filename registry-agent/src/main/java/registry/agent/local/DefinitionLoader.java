@@ -21,6 +21,7 @@ import registry.agent.config.DefinitionValidator;
 import registry.agent.config.ServiceDefinition;
 import registry.agent.local.LocalState.Source;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.common.os.HostEnvironment;
@@ -268,8 +269,7 @@ record DefinitionLoader(
             return;
         }
         if (source == Source.API) {
-            throw ApiException.rejected(
-                    "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true");
+            throw ApiException.rejected(ErrorTexts.REMOTE_SCRIPTS_DISABLED);
         }
         if (!config.enableLocalScripts()) {
             throw ApiException.rejected(

@@ -390,6 +390,10 @@ public final class AgentConnection implements AutoCloseable {
             return "\nIf the bootstrap token is lost, write the reset index to the file "
                     + "acl-bootstrap-reset in the leader's data directory and try again.";
         }
+        if (ErrorTexts.reportsRemoteScriptsDisabled(response.text())) {
+            return "\nThat setting lets API clients run commands on the agent's host. Instead, put "
+                    + "the file in the agent's configuration directory (-config-dir) and reload the agent.";
+        }
         if (response.status() == 403 && isAnonymous) {
             return "\nThis request requires an ACL token" + missingTokenHint();
         }
