@@ -308,14 +308,28 @@ public final class ConfigReader {
         for (int i = 0; i < config.publish().size(); i++) {
             checkRule("publish[" + i + "]", config.publish().get(i), frontendKeys, owners);
         }
-        if (config.haproxy().generated().template() != null) {
-            Set<String> undefined =
-                    config.haproxy().generated().template().serviceDirectives().keySet();
-            undefined.removeAll(services.keySet());
-            undefined.forEach(key ->
-                    document.addError(
-                            "services." + LogSanitizer.of(key),
-                            "the template refers to this service, but it is not defined"));
+        ConfigTemplate template = config.haproxy().generated().template();
+        if (template != null) {
+            checkTemplate(template, services.keySet());
+        }
+    }
+
+    private void checkTemplate(ConfigTemplate template, Set<String> serviceKeys) {
+        Set<String> placed = template.serviceDirectives().keySet();
+        for (String key : placed) {
+            if (!serviceKeys.contains(key)) {
+                document.addError(
+                        "services." + LogSanitizer.of(key),
+                        "the template refers to this service, but it is not defined");
+            }
+        }
+        for (String section : ConfigTemplate.settings(template.text()).keySet()) {
+            if (serviceKeys.contains(section) && !placed.contains(section)) {
+                document.addError(
+                        "services." + section,
+                        "the template's section \"%1$s\" has no directive for this service; add \"@servers %1$s\" to that section, or rename the section"
+                                .formatted(section));
+            }
         }
     }
 

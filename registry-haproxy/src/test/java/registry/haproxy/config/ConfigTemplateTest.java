@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.haproxy.HaproxyMain;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.render.ConfigRenderer;
@@ -78,6 +79,29 @@ class ConfigTemplateTest {
                     @servers db2
                 """;
         assertThat(ConfigTemplate.of("/t", text).serviceDirectives()).containsOnlyKeys("db2");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"listen web", "backend web from a", "backend web\n  # @servers web"})
+    void namesMissingServersDirective(String section, @TempDir Path directory) throws IOException {
+        assertThatThrownBy(() -> readWithServiceWeb(directory, section))
+                .hasMessageContainingAll("services.web", "add \"@servers web\" to that section");
+        assertThat(readWithServiceWeb(directory, section + "\n  @servers web").services())
+                .hasSize(1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"frontend web", "defaults web", "backend web2", "# backend web"})
+    void otherSectionsNeedNoServersDirective(String section, @TempDir Path directory)
+            throws IOException {
+        assertThat(readWithServiceWeb(directory, section).services()).hasSize(1);
+    }
+
+    private static ControllerConfig readWithServiceWeb(Path directory, String template)
+            throws IOException {
+        Files.writeString(directory.resolve("t"), template);
+        return ConfigReader.parse(
+                directory.resolve("in.yaml"), "{haproxy: {template: t}, services: {web: {}}}");
     }
 
     @Test
