@@ -68,7 +68,16 @@ final class UiTrafficIT {
             browser.awaitText("tr:has(.warning)", "1 of 2 instances passing");
             browser.awaitText("tr:has(.warning)", "1 instance up");
             assertThat(browser.texts("tr")).noneMatch(row -> row.contains("1 of 1"));
+            browser.awaitText("h2 .status", "Passing");
+            browser.click("header a", "Overview");
+            browser.awaitText(".total[href='#/haproxy']:has(.passing)", "n1");
+            browser.click("header a", "HAProxy");
+            browser.click("tr:has(.warning) a", "web");
+            browser.awaitText(".backend.warning", "1 instance up");
+            browser.awaitText(".traffic h3 .status", "Passing");
+
             setCheck(site, "canary", "pass");
+            browser.click("header a", "HAProxy");
             browser.click("tr:has(.passing) a", "web");
             browser.awaitText(".backend.passing", "2 of 2 instances up");
 

@@ -6,6 +6,7 @@ import {
     haproxyReports,
     impairedService,
     isUnavailable,
+    reportStatus,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
@@ -102,7 +103,7 @@ function BackendTraffic({report, backend, entries}) {
         <div class="traffic card ${report.running ? '' : 'stale'}">
             <div class="traffic-header">
                 <h3>
-                    <${Status} status=${status}/>
+                    <${Status} status=${reportStatus({...report, services: [backend]})}/>
                     <${Link} href="#/haproxy" text="HAProxy on ${report.node}"/>
                 </h3>
                 <${ExternalLink} href=${report.statsPage}>HAProxy statistics<//>

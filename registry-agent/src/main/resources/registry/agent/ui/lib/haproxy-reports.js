@@ -117,6 +117,8 @@ export function haproxyReports() {
 /** Returns whether a backend has neither an instance nor a backup that can serve requests. */
 export const isUnavailable = ({up, backup}) => up === 0 && !backup;
 
+export const differsFromCatalog = ({differences, stale}) => differences.length > 0 || stale;
+
 /** Returns the state of a backend's service if some of its instances are not passing. */
 export function impairedService({service, datacenter}) {
     const state = datacenter ? undefined : serviceState(service);
@@ -128,20 +130,24 @@ export function impairedService({service, datacenter}) {
  * report only shows whether this backend takes part in it.
  */
 export function backendStatus(backend) {
-    const {node, service, datacenter, up, failedPercent, differences, stale} = backend;
+    const {node, service, datacenter, up, failedPercent} = backend;
     const status = confirmed(mostUrgent([
         datacenter ? 'passing' : serviceHealth(service).status,
         worstStatus(problemsOf('haproxy', node).filter(problem => affects(problem, service))),
     ]));
-    if (up === 0 || failedPercent > 0 || differences.length > 0 || stale) {
+    if (up === 0 || failedPercent > 0 || differsFromCatalog(backend)) {
         return status === 'passing' ? 'unknown' : status;
     }
     return status === 'critical' ? 'warning' : status;
 }
 
-/** Returns the most urgent status of an HAProxy and its backends. */
+/**
+ * Returns the status of an HAProxy. A backend counts only if it is unavailable or differs from the
+ * catalog, because a degraded service is not a problem of its load balancer.
+ */
 export function reportStatus(report) {
     const own = worstStatus(problemsOf('haproxy', report.node));
-    const backends = report.running ? report.services.map(backendStatus) : ['unknown'];
-    return confirmed(mostUrgent([own, ...backends]));
+    const failing = report.services.filter(each => isUnavailable(each) || differsFromCatalog(each));
+    const statuses = report.running ? failing.map(backendStatus) : ['unknown'];
+    return confirmed(mostUrgent([own, ...statuses]));
 }

@@ -2,6 +2,7 @@
 import {formatTime, plural, shellQuote} from '../lib/format.js';
 import {
     backendStatus,
+    differsFromCatalog,
     HAPROXY_REPORTS,
     haproxyReports,
     REPORT_PREFIX,
@@ -58,8 +59,7 @@ function Report({report, search}) {
 
 function RunningReport({report, search}) {
     const {inSync, reloads, lastReloadAt, lastError, lastErrorAt, services} = report;
-    const matchesCatalog =
-        inSync && services.every(backend => backend.differences.length === 0 && !backend.stale);
+    const matchesCatalog = inSync && !services.some(differsFromCatalog);
     const backends = services.filter(backend => matches(
         search,
         report.node,
