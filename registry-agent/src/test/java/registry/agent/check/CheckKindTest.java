@@ -3,9 +3,12 @@ package registry.agent.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HealthCheckDefinition;
+import registry.api.compat.InheritsFields;
 import registry.api.json.Json;
 
 class CheckKindTest {
@@ -31,5 +34,23 @@ class CheckKindTest {
         byte[] json = definition.replace('\'', '"').getBytes(UTF_8);
 
         assertThat(CheckKind.typeOf(Json.read(json, HealthCheckDefinition.class))).isEqualTo(type);
+    }
+
+    @Test
+    void definitionInheritsTheFieldsOfEveryType() throws NoSuchMethodException {
+        List<Class<?>> typesWithFields =
+                CheckKind.ALL.stream()
+                        .<Class<?>>map(CheckKind::check)
+                        .filter(type ->
+                                type != null
+                                        && type.isRecord()
+                                        && type.getRecordComponents().length > 0)
+                        .toList();
+        InheritsFields inherited =
+                CheckDefinition.class.getMethod("kindMembers").getAnnotation(InheritsFields.class);
+
+        assertThat(inherited.value())
+                .as("@InheritsFields in CheckDefinition")
+                .containsExactlyInAnyOrderElementsOf(typesWithFields);
     }
 }
