@@ -41,8 +41,8 @@ import registry.common.task.Loop;
  *       earlier push of the group, or of one of its check IDs, is in flight. An older state
  *       therefore cannot overtake a newer one. {@link PushOrder} lets failures go first.
  *   <li><b>Full sync.</b> Read the node's entries into the copy, and mark every group as dirty.
- *       This also removes entries that the agent does not know. A full sync runs at startup, and
- *       then every four to five minutes.
+ *       This also removes entries that the agent does not know. {@link FullSyncSchedule} decides
+ *       when a full sync runs.
  *   <li><b>Watch.</b> Blocking queries on the entries schedule a full sync, so that changes by
  *       other clients are reverted within seconds.
  *   <li><b>Retry.</b> A failed request schedules a full sync: after one second if the failure is
@@ -58,9 +58,6 @@ import registry.common.task.Loop;
 final class CatalogSync implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(CatalogSync.class);
 
-    private static final Duration FULL_SYNC_INTERVAL = Duration.ofMinutes(4);
-    private static final Duration FULL_SYNC_JITTER = Duration.ofMinutes(1);
-
     /** No backoff is needed, because the RPC client already retries for several seconds. */
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
@@ -68,14 +65,6 @@ final class CatalogSync implements AutoCloseable {
 
     /** Prevents a thundering herd when many agents lose the servers at the same time. */
     private static final Duration WATCH_FAILURE_JITTER = Duration.ofSeconds(5);
-
-    /**
-     * The delay between a catalog change and the full sync that it triggers. Each push restarts the
-     * delay, up to {@code MAX_DEBOUNCE_DELAY}.
-     */
-    private static final Duration DEBOUNCE_DELAY = Duration.ofSeconds(1);
-
-    private static final Duration MAX_DEBOUNCE_DELAY = Duration.ofSeconds(5);
 
     /** The limit on concurrent pushes for which no client is waiting. */
     private static final int MAX_BACKGROUND_PUSHES = 16;
@@ -96,7 +85,6 @@ final class CatalogSync implements AutoCloseable {
 
     private final LocalTables localTables;
     private final CatalogClient client;
-    private final Clock clock;
     private final RandomGenerator random;
     private final Loop loop;
     private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
@@ -123,6 +111,7 @@ final class CatalogSync implements AutoCloseable {
     private final Map<String, Push> inFlight = new HashMap<>();
     private final Set<String> checksInFlight = new HashSet<>();
     private final PushOrder order;
+    private final FullSyncSchedule fullSync;
 
     /**
      * The groups that wait for a claim or their {@linkplain PushOrder#prerequisites prerequisites}.
@@ -132,7 +121,6 @@ final class CatalogSync implements AutoCloseable {
     private final Map<String, String> rejections = new HashMap<>();
     private final List<CompletableFuture<?>> watches = new ArrayList<>();
     private int backgroundPushes;
-    private boolean started;
     private @Nullable Consumer<List<HealthCheck>> beforeFirstSync;
     private Consumer<List<HealthCheck>> beforeEachSync = _ -> {};
 
@@ -151,26 +139,13 @@ final class CatalogSync implements AutoCloseable {
     /** Whether background pushes wait for the next full sync, after a transient failure. */
     private boolean paused;
 
-    /** The writes that were acknowledged since the current read began, or null if none runs. */
-    private @Nullable List<CatalogWrite> writesDuringRead;
-
-    private long nextFullSyncNanos;
-    private long lastPushNanos;
-    private long wakeUpNanos;
-    private Clock.Timer wakeUp = () -> {};
-
-    /** When the catalog was first seen to have changed since the last read, or null. */
-    private @Nullable Long catalogChangedNanos;
-
     CatalogSync(
             LocalTables localTables, CatalogClient client, Clock clock, RandomGenerator random) {
         this.localTables = localTables;
         this.client = client;
-        this.clock = clock;
         this.random = random;
         this.order = new PushOrder(localTables, copy, inFlight);
-        this.lastPushNanos = clock.nanos();
-        this.wakeUpNanos = lastPushNanos;
+        this.fullSync = new FullSyncSchedule(clock, random);
         this.loop = new Loop("anti-entropy", clock, this::step);
     }
 
@@ -201,8 +176,7 @@ final class CatalogSync implements AutoCloseable {
         loop.execute(() -> {
             this.beforeFirstSync = beforeFirstSync;
             this.beforeEachSync = beforeEachSync;
-            started = true;
-            nextFullSyncNanos = clock.nanos();
+            fullSync.start();
         });
         startPushes();
     }
@@ -224,7 +198,7 @@ final class CatalogSync implements AutoCloseable {
         loop.execute(() -> {
             markAllDirty();
             if (hasOtherOwner) {
-                scheduleFullSync(Duration.ZERO);
+                fullSync.requestWithin(Duration.ZERO);
             }
         });
     }
@@ -247,11 +221,11 @@ final class CatalogSync implements AutoCloseable {
                 dirty.remove(group);
             }
         }
-        if (!started || (hasOtherOwner && rejections.containsKey(NODE))) {
+        if (!fullSync.isStarted() || (hasOtherOwner && rejections.containsKey(NODE))) {
             // Held groups need a read that is not scheduled yet, or a claim that was rejected.
             releaseHeldWaiters();
         }
-        if (started && writesDuringRead == null && fullSyncDueNanos() - now <= 0) {
+        if (fullSync.isDue(now)) {
             startFullSync(now);
         }
         Iterator<String> groups = dirty.iterator();
@@ -260,23 +234,11 @@ final class CatalogSync implements AutoCloseable {
                 groups.remove();
             }
         }
-        if (started && writesDuringRead == null) {
-            wakeAt(fullSyncDueNanos(), now);
-        }
+        fullSync.wakeWhenDue(now, loop::wake);
         return Loop.UNTIL_WOKEN;
     }
 
-    /**
-     * Ensures that a step runs no later than the given time. Returning the delay from the step
-     * would instead replace the timer, and wake the timer thread, twice for each registration.
-     */
-    private void wakeAt(long dueNanos, long now) {
-        if (wakeUpNanos - now <= 0 || dueNanos - wakeUpNanos < 0) {
-            wakeUp.cancel();
-            wakeUpNanos = dueNanos;
-            wakeUp = clock.after(Duration.ofNanos(dueNanos - now), loop::wake);
-        }
-    }
+    // Pushes
 
     /** Starts a push. Returns false if the group must wait for another push. */
     private boolean tryPush(String group) {
@@ -364,7 +326,7 @@ final class CatalogSync implements AutoCloseable {
         if (push.group().equals(NODE) && isNodeDenied) {
             // The agent has gained the permission to see and watch all its entries.
             isNodeDenied = false;
-            scheduleFullSync(RETRY_DELAY);
+            fullSync.requestWithin(RETRY_DELAY);
         }
         if (rejections.remove(push.group()) != null) {
             log.debug(
@@ -377,10 +339,7 @@ final class CatalogSync implements AutoCloseable {
     private void onWritten(Push push) {
         CatalogWrite write = push.remaining().removeFirst();
         copy.apply(write);
-        if (writesDuringRead != null) {
-            writesDuringRead.add(write);
-        }
-        lastPushNanos = clock.nanos();
+        fullSync.onWritten(write);
         sendNext(push);
     }
 
@@ -426,7 +385,7 @@ final class CatalogSync implements AutoCloseable {
         // An internal error may concern only this group, so it does not stop the others.
         paused |= error.kind() != ApiException.Kind.INTERNAL;
         logFailure(error);
-        scheduleFullSync(RETRY_DELAY);
+        fullSync.requestWithin(RETRY_DELAY);
     }
 
     /**
@@ -465,41 +424,19 @@ final class CatalogSync implements AutoCloseable {
         backgroundPushes -= push.waiters().isEmpty() ? 1 : 0;
     }
 
-    private long fullSyncDueNanos() {
-        if (catalogChangedNanos == null) {
-            return nextFullSyncNanos;
-        }
-        long debounce =
-                Math.clamp(
-                        lastPushNanos - catalogChangedNanos + DEBOUNCE_DELAY.toNanos(),
-                        DEBOUNCE_DELAY.toNanos(),
-                        MAX_DEBOUNCE_DELAY.toNanos());
-        return earlier(nextFullSyncNanos, catalogChangedNanos + debounce);
-    }
-
-    private void scheduleFullSync(Duration delay) {
-        nextFullSyncNanos = earlier(nextFullSyncNanos, clock.nanos() + delay.toNanos());
-    }
-
-    private static long earlier(long nanos, long otherNanos) {
-        return nanos - otherNanos <= 0 ? nanos : otherNanos;
-    }
+    // Full syncs, claims and watches
 
     private void startFullSync(long now) {
         log.debug("anti-entropy full sync started");
         watches.forEach(watch -> watch.cancel(true));
         watches.clear();
-        nextFullSyncNanos =
-                now + FULL_SYNC_INTERVAL.toNanos() + random.nextLong(FULL_SYNC_JITTER.toNanos());
-        catalogChangedNanos = null;
+        fullSync.beginRead(now);
         paused = false;
-        List<CatalogWrite> overlapping = new ArrayList<>();
-        writesDuringRead = overlapping;
-        onResult(client.read(), entries -> onRead(entries, overlapping), this::onReadFailed);
+        onResult(client.read(), this::onRead, this::onReadFailed);
     }
 
-    private void onRead(CatalogClient.Entries entries, List<CatalogWrite> overlapping) {
-        writesDuringRead = null;
+    private void onRead(CatalogClient.Entries entries) {
+        List<CatalogWrite> overlapping = fullSync.endRead();
         hasOtherOwner =
                 !entries.nodeId().isEmpty()
                         && !entries.nodeId().equalsIgnoreCase(localTables.node().id());
@@ -514,7 +451,7 @@ final class CatalogSync implements AutoCloseable {
         // clients, which the writes now hide, so it must be repeated.
         overlapping.forEach(copy::apply);
         if (!overlapping.isEmpty() || !inFlight.isEmpty()) {
-            onCatalogChanged();
+            fullSync.onCatalogChanged();
         }
         if (beforeFirstSync != null) {
             beforeFirstSync.accept(entries.checks());
@@ -528,7 +465,7 @@ final class CatalogSync implements AutoCloseable {
             // Poll instead of watching. A blocking query for an unknown node returns whenever any
             // node registers, which happens often when many nodes start at the same time.
             // A denied agent may not see its services, and then rewrites them after each read.
-            scheduleFullSync(isNodeDenied ? REJECTED_RETRY_DELAY : RETRY_DELAY);
+            fullSync.requestWithin(isNodeDenied ? REJECTED_RETRY_DELAY : RETRY_DELAY);
             return;
         }
         watch(entries);
@@ -545,7 +482,7 @@ final class CatalogSync implements AutoCloseable {
         }
         onResult(
                 client.send(CatalogWrite.Register.ofNode(localTables.node())),
-                _ -> scheduleFullSync(Duration.ZERO),
+                _ -> fullSync.requestWithin(Duration.ZERO),
                 this::onClaimFailed);
     }
 
@@ -556,13 +493,13 @@ final class CatalogSync implements AutoCloseable {
         }
         logFailure(error);
         releaseHeldWaiters();
-        scheduleFullSync(RETRY_DELAY);
+        fullSync.requestWithin(RETRY_DELAY);
     }
 
     private void watch(CatalogClient.Entries entries) {
-        for (var watch : client.watch(entries, FULL_SYNC_INTERVAL.plus(FULL_SYNC_JITTER))) {
+        for (var watch : client.watch(entries, FullSyncSchedule.MAX_INTERVAL)) {
             watches.add(watch);
-            onResult(watch, _ -> onCatalogChanged(), this::onWatchFailed);
+            onResult(watch, _ -> fullSync.onCatalogChanged(), this::onWatchFailed);
         }
     }
 
@@ -595,7 +532,7 @@ final class CatalogSync implements AutoCloseable {
     }
 
     private void onReadFailed(ApiException error) {
-        writesDuringRead = null;
+        fullSync.endRead();
         logFailure(error);
         releaseHeldWaiters();
         if (error.kind() == ApiException.Kind.TOO_LARGE) {
@@ -603,10 +540,10 @@ final class CatalogSync implements AutoCloseable {
             hasOtherOwner = false;
             hasSynced = true;
             markAllDirty();
-            scheduleFullSync(REJECTED_RETRY_DELAY);
+            fullSync.requestWithin(REJECTED_RETRY_DELAY);
             return;
         }
-        scheduleFullSync(RETRY_DELAY);
+        fullSync.requestWithin(RETRY_DELAY);
         if (error.kind() == ApiException.Kind.FORBIDDEN) {
             // The node's checks would be sent with the same token.
             order.onNodeChecksRejected(localTables.desiredState(NODE).checks());
@@ -614,16 +551,12 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    private void onCatalogChanged() {
-        if (catalogChangedNanos == null) {
-            catalogChangedNanos = clock.nanos();
-        }
-    }
-
     private void onWatchFailed(ApiException error) {
         log.debug("anti-entropy catalog watch failed: error=\"{}\"", error.text());
-        scheduleFullSync(Duration.ofNanos(random.nextLong(WATCH_FAILURE_JITTER.toNanos())));
+        fullSync.requestWithin(Duration.ofNanos(random.nextLong(WATCH_FAILURE_JITTER.toNanos())));
     }
+
+    // Outcomes of requests
 
     private void logFailure(ApiException error) {
         if (error.kind() != ApiException.Kind.NO_LEADER && warningLimiter.allows(error.text())) {
@@ -638,7 +571,7 @@ final class CatalogSync implements AutoCloseable {
     }
 
     private void recordRejection(String group, ApiException error, boolean hasOwnToken) {
-        scheduleFullSync(REJECTED_RETRY_DELAY);
+        fullSync.requestWithin(REJECTED_RETRY_DELAY);
         boolean isTokenUnknown = error.isTokenUnknown();
         if (group.equals(NODE)) {
             isNodeDenied = error.kind() == ApiException.Kind.FORBIDDEN && !isTokenUnknown;
