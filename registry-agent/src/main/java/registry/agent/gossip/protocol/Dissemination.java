@@ -259,7 +259,7 @@ class Dissemination {
         }
         long digest = node.table.digest();
         if (digest == lastDigest) {
-            node.sample(1, detector.neighbors(), peer -> !peer.isProbed).forEach(this::compare);
+            node.sample(1, detector.neighbors(), peer -> !peer.isProbed()).forEach(this::compare);
         } else {
             digestChangedAt = now;
         }

@@ -14,6 +14,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.protocol.Datagram.Kind;
+import registry.agent.gossip.protocol.ProbeTarget.Suspicion;
 import registry.common.identity.MembershipView.State;
 
 /**
@@ -85,20 +86,6 @@ class FailureDetector {
      * could still respond to an immediate probe and would then appear healthy.
      */
     private static final long DISCONNECT_PROBE_DELAY_MILLIS = 60;
-
-    /**
-     * How long a neighbor's heartbeats must be missing before this node suspects that UDP is
-     * blocked. The suspicion arises only if the neighbor still responds to pings.
-     */
-    private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
-
-    /**
-     * The delay before this node reports a neighbor's heartbeats as missing. It is measured from
-     * the first ping response that arrives while the heartbeats are overdue. The delay prevents a
-     * false report at the end of a pause or a partition, when a ping response can arrive just
-     * before the next heartbeat.
-     */
-    private static final long MISSING_HEARTBEAT_REPORT_DELAY_MILLIS = 5_000;
 
     private final LocalNode node;
     private final LocalClock clock;
@@ -181,14 +168,14 @@ class FailureDetector {
             return false;
         }
         boolean isNew = !peer.isSuspect();
+        Suspicion suspicion = scheduleProbe(peer, 0);
         if (!peer.wasHeard) {
-            peer.failsWhenRefused = true;
+            suspicion.failsWhenRefused = true;
             peer.aliveAt =
                     Math.min(
                             peer.aliveAt,
                             clock.now() - FAILURE_TIMEOUT_MILLIS + REPORTED_FAILURE_TIMEOUT_MILLIS);
         }
-        scheduleProbe(peer, 0);
         return isNew;
     }
 
@@ -199,8 +186,8 @@ class FailureDetector {
     void probeNameHolder(MemberRecord record) {
         ProbeTarget peer = getOrAddPeer(record);
         if (peer != null) {
-            peer.failsWhenRefused = true;
-            scheduleProbe(peer, 0);
+            Suspicion suspicion = scheduleProbe(peer, 0);
+            suspicion.failsWhenRefused = true;
         }
     }
 
@@ -212,9 +199,11 @@ class FailureDetector {
         peers.values().removeIf(peer -> !peer.isNeighbor && peer.id.equals(process));
     }
 
-    private void scheduleProbe(ProbeTarget peer, long delay) {
-        peer.suspectAt = Math.min(peer.suspectAt, clock.now() + delay);
+    private Suspicion scheduleProbe(ProbeTarget peer, long delay) {
+        Suspicion suspicion = peer.getOrStartSuspicion();
+        suspicion.scheduledAt = Math.min(suspicion.scheduledAt, clock.now() + delay);
         wakeAt = Math.min(wakeAt, clock.now() + delay);
+        return suspicion;
     }
 
     // Heartbeats and probes
@@ -233,11 +222,15 @@ class FailureDetector {
         wakeAt = nextHeartbeat;
         List<ProbeTarget> failed = new ArrayList<>();
         for (ProbeTarget peer : peers.values()) {
-            long next = Math.min(peer.aliveAt + SUSPECT_TIMEOUT_MILLIS, peer.suspectAt);
+            long next = peer.aliveAt + SUSPECT_TIMEOUT_MILLIS;
+            if (peer.suspicion != null) {
+                next = Math.min(next, peer.suspicion.scheduledAt);
+            }
             if (clock.now() >= next) {
-                probe(peer);
-                next = peer.nextProbe;
-                if (hasFailed(peer)) {
+                Suspicion suspicion = peer.getOrStartSuspicion();
+                probe(peer, suspicion);
+                next = suspicion.nextProbeAt;
+                if (suspicion.hasExited || hasTimedOut(peer)) {
                     failed.add(peer);
                 }
             }
@@ -269,7 +262,7 @@ class FailureDetector {
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =
                 neighbors().stream()
-                        .filter(peer -> peer.heartbeatsMissing)
+                        .filter(peer -> peer.heartbeats.areMissing())
                         .flatMap(peer -> node.table.findByProcess(peer.id).stream())
                         .max(Comparator.comparing(MemberRecord::server))
                         .orElse(null);
@@ -280,25 +273,25 @@ class FailureDetector {
         }
     }
 
-    private void probe(ProbeTarget peer) {
+    private void probe(ProbeTarget peer, Suspicion suspicion) {
         long now = clock.now();
-        if (!peer.isProbed) {
+        if (!suspicion.isProbed) {
             log.debug(
                     "probing suspect member: node={} address={} silent_millis={}",
                     peer.name,
                     peer.address,
                     now - peer.aliveAt);
-            peer.isProbed = true;
-            peer.nextProbe = now;
+            suspicion.isProbed = true;
+            suspicion.nextProbeAt = now;
             // After a lost connection or a failure report, start with round 0, which sends only a
             // TCP ping. If the peer has merely been silent, start with round 1, a UDP ping.
-            peer.probeRound = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
+            suspicion.probeRound = suspicion.isScheduled() ? 0 : 1;
         }
-        if (now < peer.nextProbe) {
+        if (now < suspicion.nextProbeAt) {
             return;
         }
-        peer.nextProbe = now + PROBE_INTERVAL_MILLIS;
-        int round = peer.probeRound++;
+        suspicion.nextProbeAt = now + PROBE_INTERVAL_MILLIS;
+        int round = suspicion.probeRound++;
         if (round > 0) {
             send(Kind.PING, node.id(), peer.id, peer.id, localAddress, peer.address);
         }
@@ -347,11 +340,9 @@ class FailureDetector {
         send(Kind.PING, node.id(), process, process, localAddress, member.socketAddress());
     }
 
-    /** Returns whether a process has been silent for too long or is known to have exited. */
-    private boolean hasFailed(ProbeTarget peer) {
+    private boolean hasTimedOut(ProbeTarget peer) {
         long now = clock.now();
-        return peer.hasExited
-                || now - Math.max(peer.aliveAt, peer.refusedAt) >= FAILURE_TIMEOUT_MILLIS
+        return now - Math.max(peer.aliveAt, peer.refusedAt) >= FAILURE_TIMEOUT_MILLIS
                 || now - peer.aliveAt >= RESTART_TIMEOUT_MILLIS;
     }
 
@@ -367,8 +358,7 @@ class FailureDetector {
 
     /**
      * Records that a message from a process has arrived, and stops suspecting the process. A
-     * message that arrives between the loss of the connection and the first probe does not clear
-     * the suspicion.
+     * message that arrives before {@link Suspicion#scheduledAt} does not clear the suspicion.
      *
      * @return whether the process is a neighbor that has responded again after its connection was
      *     lost
@@ -381,47 +371,36 @@ class FailureDetector {
         }
         peer.aliveAt = now;
         peer.wasHeard = true;
-        if (peer.suspectAt != ProbeTarget.NEVER && now < peer.suspectAt) {
+        Suspicion suspicion = peer.suspicion;
+        if (suspicion == null) {
+            return false;
+        }
+        if (suspicion.isScheduled() && now < suspicion.scheduledAt) {
             return false; // The message may have been sent before the connection was lost.
         }
-        if (peer.isProbed) {
+        if (suspicion.isProbed) {
             log.debug("suspect member responded: node={} address={}", peer.name, peer.address);
         }
-        peer.suspectAt = ProbeTarget.NEVER;
-        peer.isProbed = false;
-        peer.failsWhenRefused = false;
-        peer.hasExited = false;
+        peer.suspicion = null;
         if (!peer.isNeighbor) {
             peers.remove(process);
         }
-        boolean wasDisconnected = peer.isDisconnected;
-        peer.isDisconnected = false;
-        return wasDisconnected && peer.isNeighbor;
+        return suspicion.isDisconnected && peer.isNeighbor;
     }
 
-    /**
-     * Handles a response to a ping. If a neighbor keeps responding to pings but its heartbeats do
-     * not arrive, UDP is considered blocked. A stateful firewall may let responses through while it
-     * drops heartbeats, so only heartbeats prove that UDP works.
-     */
+    /** Handles a response to a UDP or TCP ping. */
     void onAck(UUID process) {
         ProbeTarget peer = peers.get(process);
-        if (peer != null
-                && peer.isNeighbor
-                && clock.now() - peer.heartbeatAt > MISSING_HEARTBEAT_TIMEOUT_MILLIS) {
-            peer.firstAckWithoutHeartbeatAt =
-                    Math.min(peer.firstAckWithoutHeartbeatAt, clock.now());
-            peer.heartbeatsMissing =
-                    clock.now() - peer.firstAckWithoutHeartbeatAt
-                            >= MISSING_HEARTBEAT_REPORT_DELAY_MILLIS;
+        if (peer != null && peer.isNeighbor) {
+            peer.heartbeats.onAck(clock.now());
         }
     }
 
     void onConnectionLost(InetSocketAddress address) {
         for (ProbeTarget peer : peers.values()) {
             if (peer.address.equals(address)) {
-                peer.isDisconnected = true;
-                scheduleProbe(peer, DISCONNECT_PROBE_DELAY_MILLIS);
+                Suspicion suspicion = scheduleProbe(peer, DISCONNECT_PROBE_DELAY_MILLIS);
+                suspicion.isDisconnected = true;
             }
         }
     }
@@ -429,13 +408,14 @@ class FailureDetector {
     /**
      * Records a refused connection, which shows that the host is up but no agent is listening. The
      * agent may be restarting, so it is considered failed immediately only if it is leaving or
-     * {@link ProbeTarget#failsWhenRefused} is set.
+     * {@link Suspicion#failsWhenRefused} is set.
      */
     void onRefused(InetSocketAddress address) {
         for (ProbeTarget peer : peers.values()) {
-            if (peer.isProbed && peer.address.equals(address)) {
+            Suspicion suspicion = peer.suspicion;
+            if (suspicion != null && suspicion.isProbed && peer.address.equals(address)) {
                 peer.refusedAt = clock.now();
-                peer.hasExited |= peer.failsWhenRefused || isLeaving(peer);
+                suspicion.hasExited |= suspicion.failsWhenRefused || isLeaving(peer);
                 wakeAt = clock.now();
             }
         }
@@ -460,9 +440,7 @@ class FailureDetector {
             case HEARTBEAT -> {
                 ProbeTarget peer = peers.get(source);
                 if (peer != null) {
-                    peer.heartbeatAt = clock.now();
-                    peer.firstAckWithoutHeartbeatAt = ProbeTarget.NEVER;
-                    peer.heartbeatsMissing = false;
+                    peer.heartbeats.onHeartbeat(clock.now());
                 }
             }
             case PING -> {

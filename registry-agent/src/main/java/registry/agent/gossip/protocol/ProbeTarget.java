@@ -2,6 +2,7 @@ package registry.agent.gossip.protocol;
 
 import java.net.InetSocketAddress;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.member.MemberRecord;
 
 /**
@@ -15,6 +16,7 @@ final class ProbeTarget {
     final String nodeId;
     final String name;
     final InetSocketAddress address;
+    final HeartbeatTracker heartbeats;
 
     /**
      * Whether the process is a neighbor. Neighbors are monitored continuously; other processes are
@@ -34,40 +36,11 @@ final class ProbeTarget {
 
     boolean wasHeard;
 
-    /**
-     * The arrival time of the last UDP heartbeat. Until the first heartbeat arrives, this is the
-     * time when monitoring started.
-     */
-    long heartbeatAt;
-
-    /** The time when the process first responded to a ping while its heartbeats were overdue. */
-    long firstAckWithoutHeartbeatAt = NEVER;
-
-    /** Whether the process keeps responding to pings although its heartbeats do not arrive. */
-    boolean heartbeatsMissing;
-
-    /**
-     * The time at which probing is scheduled to start, or {@link #NEVER}. Probing starts by that
-     * time even if the process has not been silent for long enough to become a suspect.
-     */
-    long suspectAt = NEVER;
-
-    /**
-     * Whether a refused connection marks the process as failed immediately. If false, the process
-     * is given time to restart, unless it is leaving.
-     */
-    boolean failsWhenRefused;
-
-    boolean hasExited;
-
-    boolean isDisconnected;
-
-    boolean isProbed;
-    long nextProbe;
-    int probeRound;
-
     /** The last time that a connection to the process was refused while it was being probed. */
     long refusedAt = Long.MIN_VALUE / 2;
+
+    /** The current suspicion, or null if the process is a healthy neighbor. */
+    @Nullable Suspicion suspicion;
 
     ProbeTarget(MemberRecord record, InetSocketAddress address, long now) {
         this.id = record.process();
@@ -75,10 +48,48 @@ final class ProbeTarget {
         this.name = record.name();
         this.address = address;
         aliveAt = now;
-        heartbeatAt = now;
+        heartbeats = new HeartbeatTracker(now);
     }
 
     boolean isSuspect() {
-        return isProbed || suspectAt != NEVER;
+        return suspicion != null;
+    }
+
+    boolean isProbed() {
+        return suspicion != null && suspicion.isProbed;
+    }
+
+    Suspicion getOrStartSuspicion() {
+        if (suspicion == null) {
+            suspicion = new Suspicion();
+        }
+        return suspicion;
+    }
+
+    /** The state of a suspect, which {@link FailureDetector#onAlive} discards. */
+    static final class Suspicion {
+        /**
+         * The time from which a lost connection, a failure report or a name conflict requires
+         * probes, or {@link #NEVER} if the process has only been silent. A lost connection also
+         * sets this time if a silent process is already being probed.
+         */
+        long scheduledAt = NEVER;
+
+        boolean isProbed;
+        long nextProbeAt;
+        int probeRound;
+
+        /**
+         * Whether a refused connection marks the process as failed immediately. If false, the
+         * process is given time to restart, unless it is leaving.
+         */
+        boolean failsWhenRefused;
+
+        boolean hasExited;
+        boolean isDisconnected;
+
+        boolean isScheduled() {
+            return scheduledAt != NEVER;
+        }
     }
 }

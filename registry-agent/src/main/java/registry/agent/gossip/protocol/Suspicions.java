@@ -29,10 +29,10 @@ final class Suspicions {
     private final LocalClock clock;
 
     /** The reports about members that have not been pinged yet, ordered by deadline. */
-    private final SequencedMap<UUID, Suspicion> pending = new LinkedHashMap<>();
+    private final SequencedMap<UUID, Report> pending = new LinkedHashMap<>();
 
     /** The reports about members that have been pinged, ordered by deadline. */
-    private final SequencedMap<UUID, Suspicion> pinged = new LinkedHashMap<>();
+    private final SequencedMap<UUID, Report> pinged = new LinkedHashMap<>();
 
     /**
      * The last report about each process that was dropped because the process responded to the
@@ -46,7 +46,7 @@ final class Suspicions {
      */
     private long caughtUpAt;
 
-    private record Suspicion(MemberRecord failure, long deadline) {}
+    private record Report(MemberRecord failure, long deadline) {}
 
     Suspicions(LocalClock clock) {
         this.clock = clock;
@@ -58,7 +58,7 @@ final class Suspicions {
     boolean add(MemberRecord failure) {
         long deadline = Math.max(clock.now(), caughtUpAt) + TIMEOUT_MILLIS;
         return !pinged.containsKey(failure.process())
-                && pending.putIfAbsent(failure.process(), new Suspicion(failure, deadline)) == null;
+                && pending.putIfAbsent(failure.process(), new Report(failure, deadline)) == null;
     }
 
     /** Returns whether a report about the process is pending and the process has been pinged. */
@@ -82,7 +82,7 @@ final class Suspicions {
 
     /** Removes and returns the report about a process, or returns null if there is none. */
     @Nullable MemberRecord remove(UUID process) {
-        Suspicion removed = (wasPinged(process) ? pinged : pending).remove(process);
+        Report removed = (wasPinged(process) ? pinged : pending).remove(process);
         return removed == null ? null : removed.failure();
     }
 
@@ -109,9 +109,9 @@ final class Suspicions {
      */
     void tick(Consumer<MemberRecord> ping, Consumer<MemberRecord> apply) {
         while (clock.now() >= nextPingAt()) {
-            Suspicion suspicion = pending.pollFirstEntry().getValue();
-            pinged.put(suspicion.failure().process(), suspicion);
-            ping.accept(suspicion.failure());
+            Report report = pending.pollFirstEntry().getValue();
+            pinged.put(report.failure().process(), report);
+            ping.accept(report.failure());
         }
         while (clock.now() >= nextExpiryAt()) {
             apply.accept(pinged.pollFirstEntry().getValue().failure());
@@ -132,9 +132,9 @@ final class Suspicions {
     /** Restarts the wait for refutations, because they may be in this node's backlog. */
     void postpone() {
         long earliest = clock.now() + TIMEOUT_MILLIS;
-        for (Map<UUID, Suspicion> reports : List.of(pending, pinged)) {
-            reports.replaceAll((_, suspicion) ->
-                    new Suspicion(suspicion.failure(), Math.max(suspicion.deadline(), earliest)));
+        for (Map<UUID, Report> reports : List.of(pending, pinged)) {
+            reports.replaceAll((_, report) ->
+                    new Report(report.failure(), Math.max(report.deadline(), earliest)));
         }
     }
 }
