@@ -1,0 +1,304 @@
+package registry.server.members;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.common.identity.MembershipView.State.ALIVE;
+import static registry.common.identity.MembershipView.State.FAILED;
+import static registry.common.identity.MembershipView.State.LEFT;
+import static registry.server.TestServer.RECONNECT_TIMEOUT;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.UUID;
+import org.junit.jupiter.api.Assertions;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.ApiException;
+import registry.api.CatalogRegistration;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.common.acl.DefaultPolicy;
+import registry.common.identity.MembershipView;
+import registry.common.identity.MembershipView.ProbeResult;
+import registry.common.os.HeapMonitor;
+import registry.common.task.Clock;
+import registry.server.TestServer.FakeMembers;
+import registry.server.acl.AclOp;
+import registry.server.acl.NodeToken;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.catalog.CatalogTable;
+import registry.server.catalog.IndexKeys;
+import registry.server.catalog.RegistrationValidator;
+import registry.server.catalog.SerfHealth;
+import registry.server.config.AclConfig;
+import registry.server.fsm.Fsm;
+import registry.server.raft.LocalConsensus;
+import registry.server.state.Op;
+import registry.server.state.StateStore;
+import registry.server.state.StateWatches;
+import registry.server.state.Tx;
+
+/**
+ * Calls the reconciler one run at a time, to test its deadlines and the state that it keeps between
+ * runs. {@link SerfHealthReconcilerTest} tests it as a task of a server.
+ */
+class SerfHealthReconcilerRunTest {
+    private static final Duration SECOND = Duration.ofSeconds(1);
+
+    private final InlineClock clock = new InlineClock();
+    private final FakeMembers gossip = new FakeMembers();
+    private final StateStore store = new StateStore(new StateWatches(_ -> {}));
+    private final CatalogEndpoint catalog =
+            new CatalogEndpoint(this::apply, new RegistrationValidator("dc1", _ -> ""));
+
+    private SerfHealthReconciler reconciler;
+    private long term = 1;
+    private boolean hasQuorum = true;
+
+    @BeforeEach
+    void startTermWithLiveMember() {
+        var fsm =
+                new Fsm(
+                        store,
+                        clock,
+                        () -> {},
+                        () -> {},
+                        Assertions::fail,
+                        HeapMonitor.ofProcess());
+        var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withTrustedMembers(true);
+        var members = new CatalogMembers(gossip, store, new LocalConsensus(fsm), acl, clock);
+        reconciler =
+                new SerfHealthReconciler(store, catalog, members, "n1", RECONNECT_TIMEOUT, clock);
+        member("n2", 2, ALIVE);
+        runAfter(Duration.ofDays(1));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1999, passing, 1", "2000, critical, 0"})
+    void probesFailedMemberOnlyAtTheStartOfATerm(int millis, String expected, int probes) {
+        gossip.respondToProbes("n2", ProbeResult.RUNNING);
+        member("n2", 2, FAILED);
+        runAfter(Duration.ofMillis(millis));
+
+        assertThat(health("n2")).isEqualTo(expected);
+        assertThat(gossip.probes("n2")).isEqualTo(probes);
+    }
+
+    @Test
+    void newTermRestartsTheTimeoutsOfAnUnknownNode() {
+        gossip.forget("n2");
+        runEverySecond(5);
+        term++;
+        runEverySecond(7);
+        assertThat(health("n2")).isEqualTo("passing");
+
+        runAfter(RECONNECT_TIMEOUT.minusSeconds(7));
+        assertThat(health("n2")).isEqualTo("critical");
+        runAfter(SECOND);
+        assertThat(health("n2")).isEqualTo("absent");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, false, absent", "2, false, critical", "1, true, critical"})
+    void deregistersForgottenMemberOnlyIfItFailedInThisTermAndIsUnprotected(
+            long nextTerm, boolean isProtected, String expected) {
+        member("n2", 2, FAILED);
+        runAfter(Duration.ofMinutes(1));
+        term = nextTerm;
+        if (isProtected) {
+            protect("n2");
+        }
+        gossip.forget("n2");
+        runAfter(SECOND);
+
+        assertThat(health("n2")).isEqualTo(expected);
+    }
+
+    @Test
+    void keepsForgottenNodeThatRegistersAgain() {
+        member("n2", 2, FAILED);
+        runAfter(Duration.ofMinutes(1));
+        gossip.forget("n2");
+        runAfter(SECOND);
+        register("n2", id(2));
+        runAfter(SECOND);
+
+        assertThat(health("n2")).isEqualTo("passing");
+    }
+
+    @Test
+    void renamesNodeBeforeItsForgottenNameIsDeregistered() {
+        member("n2", 2, FAILED);
+        runAfter(Duration.ofMinutes(1));
+        long index = store.current().index();
+        gossip.forget("n2");
+        member("n3", 2, ALIVE);
+        runAfter(SECOND);
+
+        assertThat(health("n3")).isEqualTo("passing");
+        assertThat(store.current().index()).isEqualTo(index + 1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3, ALIVE", "2, FAILED"})
+    void otherMemberDoesNotHideAFailure(int nodeId, MembershipView.State state) {
+        member("n2", 2, FAILED);
+        member("n3", nodeId, state);
+        runAfter(Duration.ofMinutes(1));
+
+        assertThat(health("n2")).isEqualTo("critical");
+    }
+
+    @Test
+    void memberWithTheIdOfAProtectedNodeDoesNotRetireAnotherNode() {
+        member("n3", 3, ALIVE);
+        runAfter(SECOND);
+        protect("n3");
+        member("n2", 3, ALIVE);
+        runEverySecond(3);
+
+        assertThat(health("n2")).isEqualTo("passing");
+    }
+
+    @Test
+    void failedRunLeavesNoRegistrationForTheNextRun() {
+        hasQuorum = false;
+        member("a", 3, ALIVE);
+        assertThatThrownBy(() -> runAfter(SECOND)).isInstanceOf(ApiException.class);
+        // This deregistration fails before the registrations are proposed.
+        member("n2", 2, LEFT);
+        assertThatThrownBy(() -> runAfter(SECOND)).isInstanceOf(ApiException.class);
+
+        hasQuorum = true;
+        gossip.forget("a");
+        runAfter(SECOND);
+
+        assertThat(health("a")).isEqualTo("absent");
+    }
+
+    @Test
+    void nodeWithoutIdIsProbedOnlyAfterAMinute() {
+        register("agentless", "");
+        register("agent", id(3));
+        runEverySecond(60);
+        assertThat(gossip.probes("agentless")).isZero();
+        assertThat(health("agent")).isEqualTo("critical");
+
+        runAfter(SECOND);
+        assertThat(gossip.probes("agentless")).isOne();
+    }
+
+    @Test
+    void nodeWithoutIdHasNoGracePeriodInANewTerm() {
+        register("agentless", "");
+        term++;
+        runAfter(SECOND);
+
+        assertThat(gossip.probes("agentless")).isOne();
+    }
+
+    @Test
+    void importedNodeIsLeftAloneForTenMinutes() {
+        register("imported", id(3));
+        var tx = new Tx(store.current(), store.current().index() + 1, 0);
+        tx.bumpIndex(IndexKeys.awaited("imported"));
+        store.commit(tx);
+        runEverySecond(600);
+        assertThat(health("imported")).isEqualTo("passing");
+
+        runAfter(SECOND);
+        assertThat(health("imported")).isEqualTo("absent");
+    }
+
+    @Test
+    void consulServiceFollowsTheRpcPort() {
+        for (int port : List.of(8300, 9300)) {
+            gossip.put("n2", "10.0.0.2", port, ALIVE, id(2));
+            runAfter(SECOND);
+
+            assertThat(CatalogTable.instance(store.current(), "n2", "consul").service().port())
+                    .isEqualTo(port);
+        }
+    }
+
+    private void runAfter(Duration delay) {
+        clock.sleep(delay);
+        reconciler.run(term);
+    }
+
+    private void runEverySecond(int runs) {
+        for (int i = 0; i < runs; i++) {
+            runAfter(SECOND);
+        }
+    }
+
+    private static String id(int number) {
+        return new UUID(1, number).toString();
+    }
+
+    private void member(String name, int nodeId, MembershipView.State state) {
+        gossip.put(name, "10.0.0.2", 0, state, id(nodeId));
+    }
+
+    private void register(String name, String id) {
+        var node = new Node(id, name, "10.0.0.2", "dc1", null, null, null, 0, 0);
+        catalog.add(CatalogRegistration.on(node, null, List.of(SerfHealth.passing(name)), false));
+    }
+
+    private void protect(String name) {
+        apply(new AclOp.BindNode(new NodeToken(name, "digest")));
+    }
+
+    private String health(String name) {
+        HealthCheck check = CatalogTable.check(store.current(), name, HealthCheck.SERF_HEALTH);
+        return check == null ? "absent" : check.status();
+    }
+
+    private <R> R apply(Op<R> op) {
+        if (!hasQuorum) {
+            throw ApiException.noLeader();
+        }
+        var tx = new Tx(store.current(), store.current().index() + 1, 0);
+        R result = op.apply(tx);
+        store.commit(tx);
+        return result;
+    }
+
+    /** A manual clock that runs probes and registrations on the calling thread. */
+    private static final class InlineClock implements Clock {
+        private long nanos;
+
+        @Override
+        public long nanos() {
+            return nanos;
+        }
+
+        @Override
+        public Instant now() {
+            return Instant.EPOCH.plusNanos(nanos);
+        }
+
+        @Override
+        public long millis() {
+            return now().toEpochMilli();
+        }
+
+        @Override
+        public Timer after(Duration delay, Runnable task) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public void sleep(Duration delay) {
+            nanos += delay.toNanos();
+        }
+
+        @Override
+        public void start(String name, Runnable task) {
+            task.run();
+        }
+    }
+}
