@@ -22,6 +22,7 @@ import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.compat.ConsulVersion;
 import registry.common.identity.MembershipView;
+import registry.common.identity.MembershipView.Peer;
 import registry.common.task.Clock;
 import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogEndpoint;
@@ -37,7 +38,17 @@ import registry.server.state.StateStore;
  * The leader task that reconciles the catalog with gossip. An alive member has a node with a
  * passing serfHealth check, plus the {@code consul} service if it is a server. A failed member has
  * a critical serfHealth check. A member that has left is deregistered. Every run compares all
- * members and proposes only the differences.
+ * members and proposes only the differences, in three phases:
+ *
+ * <ol>
+ *   <li>{@link #reconcileMembers} applies the state of each gossip member to its node.
+ *   <li>{@link #deregisterForgotten} removes the nodes of failed members that gossip has dropped.
+ *   <li>{@link #reconcileUnknown} probes and eventually removes the nodes that gossip does not
+ *       know.
+ * </ol>
+ *
+ * <p>Agents and earlier writes of the same run change the catalog, so each decision reads the
+ * current state.
  *
  * <p>In three cases gossip cannot be relied on, and the leader probes the node directly:
  *
@@ -116,9 +127,6 @@ public final class SerfHealthReconciler {
      */
     private final Set<String> unconfirmed = new HashSet<>();
 
-    /** The serfHealth changes of this run that have not been proposed yet. */
-    private final List<CatalogRegistration> registrations = new ArrayList<>();
-
     private final NodeProber prober;
     private long lastTerm;
     private long termStart;
@@ -154,45 +162,34 @@ public final class SerfHealthReconciler {
                         clock);
     }
 
+    /** Reconciles all nodes, waits for the writes, and returns the delay until the next run. */
     public Duration run(long term) {
         long now = clock.nanos();
         if (term != lastTerm) {
-            unknownSince.clear();
-            failed.clear();
-            prober.clear();
-            lastTerm = term;
-            termStart = now;
+            startTerm(term, now);
         }
-        List<MembershipView.Peer> all = members.all();
+        List<Peer> all = members.all();
         updateUnconfirmed(all, now);
-        Set<String> known = new HashSet<>();
-        registrations.clear();
-        for (MembershipView.Peer member : all) {
-            if (member.state() != MembershipView.State.FAILED || !isProtected(member.name())) {
-                known.add(Keys.fold(member.name()));
-            }
-            runLoggingRejection(member.name(), () -> reconcile(member, all));
-        }
-        registerAll();
-        failed.removeAll(known);
-        failed.removeIf(this::isProtected);
-        // A member also disappears from the view when an external node takes its name.
-        failed.removeIf(name -> !CatalogTable.hasSerfHealth(store.current(), name));
-        failed.forEach(name -> runLoggingRejection(name, () -> deregister(name, "forgotten")));
-        failed.clear();
-        for (MembershipView.Peer member : all) {
-            if (member.state() == MembershipView.State.FAILED && !isProtected(member.name())) {
-                failed.add(Keys.fold(member.name()));
-            }
-        }
+
+        Set<String> known = reconcileMembers(all);
+        deregisterForgotten(known);
+        rememberFailed(all);
         reconcileUnknown(known, now);
-        registerAll();
+
         return prober.endRound() ? PROBING_INTERVAL : INTERVAL;
     }
 
-    private void updateUnconfirmed(List<MembershipView.Peer> all, long now) {
+    private void startTerm(long term, long now) {
+        unknownSince.clear();
+        failed.clear();
+        prober.clear();
+        lastTerm = term;
+        termStart = now;
+    }
+
+    private void updateUnconfirmed(List<Peer> all, long now) {
         Set<String> gone = new HashSet<>();
-        for (MembershipView.Peer member : all) {
+        for (Peer member : all) {
             if (member.state() == MembershipView.State.FAILED
                     || member.state() == MembershipView.State.LEFT) {
                 gone.add(Keys.fold(member.name()));
@@ -204,41 +201,48 @@ public final class SerfHealthReconciler {
         }
     }
 
+    // Phase 1: gossip members
+
     /**
-     * Runs the reconciliation work for one member. If the work is rejected, for example because of
-     * a name conflict, logs the error and returns normally, so that the other members are still
-     * reconciled.
+     * Reconciles each member, and returns the folded names of the nodes that the later phases must
+     * leave alone. These exclude protected nodes that have failed, which phase 3 reaps.
      */
-    private static void runLoggingRejection(String name, Runnable work) {
-        try {
-            work.run();
-        } catch (ApiException e) {
-            if (e.kind() != ApiException.Kind.REFUSED) {
-                throw e;
+    private Set<String> reconcileMembers(List<Peer> all) {
+        Set<String> known = new HashSet<>();
+        List<CatalogRegistration> batch = new ArrayList<>();
+        for (Peer member : all) {
+            if (member.state() != MembershipView.State.FAILED || !isProtected(member.name())) {
+                known.add(Keys.fold(member.name()));
             }
-            log.warn("failed to reconcile member: name={} error=\"{}\"", name, e.text());
+            runLoggingRejection(
+                    member.name(),
+                    () -> {
+                        switch (member.state()) {
+                            case ALIVE -> reconcileAlive(member, batch);
+                            case FAILED -> reconcileFailed(member, all, batch);
+                            case LEFT -> reconcileLeft(member);
+                            case STARTING, LEAVING -> {}
+                        }
+                    });
+        }
+        registerAll(batch);
+        return known;
+    }
+
+    private void reconcileFailed(Peer member, List<Peer> all, List<CatalogRegistration> batch) {
+        Node node = nodeUnlessCritical(member.name());
+        if (node != null && !isBeingRenamed(node, all) && isConfirmedGone(node)) {
+            markCritical(node, batch);
         }
     }
 
-    private void reconcile(MembershipView.Peer member, List<MembershipView.Peer> all) {
-        switch (member.state()) {
-            case ALIVE -> reconcileAlive(member);
-            case FAILED -> {
-                Node node = nodeUnlessCritical(member.name());
-                if (node != null && !isBeingRenamed(node, all) && isConfirmedGone(node)) {
-                    markCritical(node);
-                }
-            }
-            case LEFT -> {
-                Node node = CatalogTable.node(store.current(), member.name());
-                if (node != null
-                        && !Keys.fold(node.node()).equals(self)
-                        && isConfirmedGone(node)
-                        && !isProtected(node.node())) {
-                    deregister(member.name(), "left");
-                }
-            }
-            case STARTING, LEAVING -> {}
+    private void reconcileLeft(Peer member) {
+        Node node = CatalogTable.node(store.current(), member.name());
+        if (node != null
+                && !Keys.fold(node.node()).equals(self)
+                && isConfirmedGone(node)
+                && !isProtected(node.node())) {
+            deregister(member.name(), "left");
         }
     }
 
@@ -246,7 +250,7 @@ public final class SerfHealthReconciler {
      * Returns whether this run moves a node to the new name of its agent. Marking the old name as
      * critical would race with that registration, and could rename the node back.
      */
-    private boolean isBeingRenamed(Node node, List<MembershipView.Peer> all) {
+    private boolean isBeingRenamed(Node node, List<Peer> all) {
         State state = store.current();
         return !node.id().isEmpty()
                 && !isProtected(node.node())
@@ -256,15 +260,11 @@ public final class SerfHealthReconciler {
                         .anyMatch(member -> CatalogTable.node(state, member.name()) == null);
     }
 
-    private boolean isProtected(String node) {
-        return members.isProtected(store.current(), node);
-    }
-
     private boolean isConfirmedGone(Node node) {
         return !unconfirmed.contains(Keys.fold(node.node())) || prober.isFailing(node);
     }
 
-    private void reconcileAlive(MembershipView.Peer member) {
+    private void reconcileAlive(Peer member, List<CatalogRegistration> batch) {
         State state = store.current();
         Node node = CatalogTable.node(state, member.name());
         if (node != null && members.contradictsProtectedNode(state, node, member)) {
@@ -294,7 +294,7 @@ public final class SerfHealthReconciler {
         }
         rejectForeignId(state, member);
         log.info("member joined, marking health alive: name={}", member.name());
-        registrations.add(
+        batch.add(
                 new CatalogRegistration(
                         /* datacenter= */ "",
                         member.id(),
@@ -313,7 +313,7 @@ public final class SerfHealthReconciler {
      * critical, and the next registration replaces it atomically. A deregistration could arrive
      * after the new agent's own registration and delete the new node.
      */
-    private void retire(State state, Node node, MembershipView.Peer member) {
+    private void retire(State state, Node node, Peer member) {
         log.info("member was reinstalled, replacing its previous node: name={}", member.name());
         if (!CatalogMembers.hasOtherId(node, member.id())) {
             catalog.remove(new CatalogDeregistration("", node.node(), "", ""));
@@ -340,8 +340,7 @@ public final class SerfHealthReconciler {
      * its name. A node that is still passing gets the usual time to respond, unless the new
      * installation occupies its address.
      */
-    private boolean hasFailed(State state, Node node, MembershipView.Peer member) {
-
+    private boolean hasFailed(State state, Node node, Peer member) {
         if (HealthCheck.CRITICAL.equals(serfHealth(state, node.node()))) {
             return true;
         }
@@ -350,30 +349,11 @@ public final class SerfHealthReconciler {
                 : prober.hasTimedOut(node);
     }
 
-    /** Proposes the registrations concurrently, so that their log entries share an fsync. */
-    private void registerAll() {
-        CompletableFuture<?>[] registered =
-                registrations.stream()
-                        .map(node ->
-                                CompletableFuture.runAsync(
-                                        () ->
-                                                runLoggingRejection(
-                                                        node.node(), () -> catalog.addMember(node)),
-                                        task -> clock.start("member-registration", task)))
-                        .toArray(CompletableFuture[]::new);
-        registrations.clear();
-        try {
-            CompletableFuture.allOf(registered).join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof ApiException rejection ? rejection : e;
-        }
-    }
-
     /**
      * Rejects a member that would rename a protected node. Node IDs and digests are public, so only
      * the agent's authenticated registration may rename such a node.
      */
-    private void rejectForeignId(State state, MembershipView.Peer member) {
+    private void rejectForeignId(State state, Peer member) {
         Node sameId = CatalogTable.nodeById(state, member.id());
         if (sameId == null || Keys.fold(sameId.node()).equals(Keys.fold(member.name()))) {
             return;
@@ -388,28 +368,26 @@ public final class SerfHealthReconciler {
         }
     }
 
-    private @Nullable Node nodeUnlessCritical(String name) {
-        State state = store.current();
-        return HealthCheck.CRITICAL.equals(serfHealth(state, name))
-                ? null
-                : CatalogTable.node(state, name);
+    // Phase 2: failed members that gossip has dropped
+
+    private void deregisterForgotten(Set<String> known) {
+        failed.removeAll(known);
+        failed.removeIf(this::isProtected);
+        // A member also disappears from the view when an external node takes its name.
+        failed.removeIf(name -> !CatalogTable.hasSerfHealth(store.current(), name));
+        failed.forEach(name -> runLoggingRejection(name, () -> deregister(name, "forgotten")));
     }
 
-    private void markCritical(Node node) {
-        log.info("member failed, marking health critical: name={}", node.node());
-        registrations.add(asCritical(node));
-    }
-
-    private static CatalogRegistration asCritical(Node node) {
-        return CatalogRegistration.on(node, null, List.of(SerfHealth.critical(node.node())), true);
-    }
-
-    private void deregister(String name, String reason) {
-        if (!Keys.fold(name).equals(self) && CatalogTable.node(store.current(), name) != null) {
-            log.info("deregistering member: name={} reason={}", name, reason);
-            catalog.remove(new CatalogDeregistration("", name, "", ""));
+    private void rememberFailed(List<Peer> all) {
+        failed.clear();
+        for (Peer member : all) {
+            if (member.state() == MembershipView.State.FAILED && !isProtected(member.name())) {
+                failed.add(Keys.fold(member.name()));
+            }
         }
     }
+
+    // Phase 3: nodes that gossip does not know
 
     /**
      * Reconciles the nodes that have a serfHealth check but are unknown to gossip, and the
@@ -428,6 +406,7 @@ public final class SerfHealthReconciler {
         }
         unknown.remove(self);
         unknownSince.keySet().retainAll(unknown);
+        List<CatalogRegistration> batch = new ArrayList<>();
         for (String node : unknown) {
             long since = unknownSince.computeIfAbsent(node, first -> now);
             Duration unknownFor = Duration.ofNanos(now - since);
@@ -436,11 +415,12 @@ public final class SerfHealthReconciler {
                 String reason = imported ? "import-timeout" : "reaped";
                 runLoggingRejection(node, () -> deregister(node, reason));
             } else if (!imported) {
-                probeUnknown(
-                        node,
-                        since != termStart && unknownFor.compareTo(AGENTLESS_GRACE_PERIOD) < 0);
+                boolean isNew =
+                        since != termStart && unknownFor.compareTo(AGENTLESS_GRACE_PERIOD) < 0;
+                probeUnknown(node, isNew, batch);
             }
         }
+        registerAll(batch);
     }
 
     /**
@@ -451,14 +431,77 @@ public final class SerfHealthReconciler {
      *     unknown to gossip and lasts for {@code AGENTLESS_GRACE_PERIOD}. A node that was already
      *     unknown when this leader's term began has no grace period.
      */
-    private void probeUnknown(String name, boolean isNew) {
+    private void probeUnknown(String name, boolean isNew, List<CatalogRegistration> batch) {
         Node node = nodeUnlessCritical(name);
         if (node != null && !(isNew && node.id().isEmpty()) && prober.hasTimedOut(node)) {
-            markCritical(node);
+            markCritical(node, batch);
         }
     }
 
-    private static NodeService consulService(MembershipView.Peer member) {
+    // Writes and reads of the catalog
+
+    private void markCritical(Node node, List<CatalogRegistration> batch) {
+        log.info("member failed, marking health critical: name={}", node.node());
+        batch.add(asCritical(node));
+    }
+
+    private static CatalogRegistration asCritical(Node node) {
+        return CatalogRegistration.on(node, null, List.of(SerfHealth.critical(node.node())), true);
+    }
+
+    private void deregister(String name, String reason) {
+        if (!Keys.fold(name).equals(self) && CatalogTable.node(store.current(), name) != null) {
+            log.info("deregistering member: name={} reason={}", name, reason);
+            catalog.remove(new CatalogDeregistration("", name, "", ""));
+        }
+    }
+
+    /** Proposes the registrations concurrently, so that their log entries share an fsync. */
+    private void registerAll(List<CatalogRegistration> batch) {
+        CompletableFuture<?>[] registered =
+                batch.stream()
+                        .map(node ->
+                                CompletableFuture.runAsync(
+                                        () ->
+                                                runLoggingRejection(
+                                                        node.node(), () -> catalog.addMember(node)),
+                                        task -> clock.start("member-registration", task)))
+                        .toArray(CompletableFuture[]::new);
+        try {
+            CompletableFuture.allOf(registered).join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof ApiException rejection ? rejection : e;
+        }
+    }
+
+    /**
+     * Runs the reconciliation work for one member. If the work is rejected, for example because of
+     * a name conflict, logs the error and returns normally, so that the other members are still
+     * reconciled.
+     */
+    private static void runLoggingRejection(String name, Runnable work) {
+        try {
+            work.run();
+        } catch (ApiException e) {
+            if (e.kind() != ApiException.Kind.REFUSED) {
+                throw e;
+            }
+            log.warn("failed to reconcile member: name={} error=\"{}\"", name, e.text());
+        }
+    }
+
+    private boolean isProtected(String node) {
+        return members.isProtected(store.current(), node);
+    }
+
+    private @Nullable Node nodeUnlessCritical(String name) {
+        State state = store.current();
+        return HealthCheck.CRITICAL.equals(serfHealth(state, name))
+                ? null
+                : CatalogTable.node(state, name);
+    }
+
+    private static NodeService consulService(Peer member) {
         return NodeService.of(
                 CONSUL, CONSUL, List.of(), new TreeMap<>(SERVER_META), member.rpcPort());
     }
