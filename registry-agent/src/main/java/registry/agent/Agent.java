@@ -189,6 +189,8 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     new Random()));
             local.onRejections(reason ->
                     cluster.members.announce(MembershipView.REJECTED_SERVICE_PREFIX, reason));
+            local.onNodeIndex(
+                    index -> cluster.members.set(MembershipView.NODE_INDEX, Long.toString(index)));
             http =
                     closer.register(
                             new HttpApi(config, servers, local, cluster.membership, this, metrics));

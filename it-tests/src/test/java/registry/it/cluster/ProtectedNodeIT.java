@@ -3,6 +3,7 @@ package registry.it.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.time.Duration;
@@ -77,6 +78,45 @@ final class ProtectedNodeIT {
             owner.cli("leave", "-token=" + TOKEN);
             eventually()
                     .until(() -> server.get("/v1/catalog/node/c1").text().strip().equals("null"));
+        }
+    }
+
+    @Test
+    void replacementKeepsItsNodeWhenTheReplacedHostReturnsAndLeaves() throws Exception {
+        try (Cluster cluster = start(Cluster.of(1).clients(1))) {
+            assumeTrue(cluster.hasNetwork(), "a partition needs network namespaces");
+            Node server = cluster.node("s1");
+            Node old = cluster.node("c1");
+            Node replacement =
+                    cluster.prepareGuest(
+                            "c1",
+                            cluster.addHost(),
+                            Map.of(
+                                    "encrypt", SharedCluster.KEY,
+                                    "retry_join", List.of(server.address()),
+                                    "service", Map.of("name", "web", "token", TOKEN),
+                                    "check",
+                                            Map.of(
+                                                    "name", "disk", "ttl", "1h", "status",
+                                                    "passing")));
+            awaitPassingInstance(server, old);
+            cluster.isolate(old);
+            replacement.spawn();
+            readmit(server, replacement);
+            awaitPassingInstance(server, replacement);
+            awaitFullSync(server, replacement);
+            String session =
+                    server.putJson("/v1/session/create", "{\"Node\": \"c1\"}").path("ID").asText();
+
+            cluster.heal();
+            awaitLog(old, "this agent keeps running");
+            reportCheck(server, replacement, "fail");
+            old.agent().signal("TERM");
+            eventually().until(() -> !old.agent().isAlive());
+
+            reportCheck(server, replacement, "pass");
+            awaitPassingInstance(server, replacement);
+            assertThat(server.get("/v1/session/node/c1").text()).contains(session);
         }
     }
 
@@ -162,6 +202,30 @@ final class ProtectedNodeIT {
         Launcher.Result result = operator.cli("force-leave", "-token=" + TOKEN, node.name());
         assertThat(result.exit()).as(result.all()).isZero();
         awaitHealth(operator, node, "passing");
+    }
+
+    /** Waits until an agent has read its node, which it proves by removing an unknown service. */
+    private static void awaitFullSync(Node server, Node node) throws Exception {
+        server.put(
+                "/v1/catalog/register",
+                """
+                {"Node": "%s", "SkipNodeUpdate": true, "Service": {"Service": "stray"}}
+                """
+                        .formatted(node.name()));
+        eventually().until(() -> server.getJson("/v1/catalog/service/stray").isEmpty());
+    }
+
+    private static void reportCheck(Node observer, Node node, String result) throws Exception {
+        String note = "reported-" + result;
+        node.sendAs(TOKEN, "PUT", "/v1/agent/check/" + result + "/disk?note=" + note, "");
+        awaitHealth(observer, node, note);
+    }
+
+    private static void awaitPassingInstance(Node observer, Node node) {
+        eventually()
+                .untilAsserted(() ->
+                        assertThat(observer.get("/v1/health/service/web?passing").text())
+                                .contains(node.address()));
     }
 
     private static void awaitHealthyCluster(Node observer) {

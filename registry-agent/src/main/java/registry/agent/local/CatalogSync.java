@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -97,6 +98,7 @@ final class CatalogSync implements AutoCloseable {
 
     private volatile boolean closed;
     private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
+    private volatile LongConsumer nodeIndexListener = _ -> {};
 
     /**
      * Why this agent cannot count on its node name, or null if it can. It is not null at first, so
@@ -156,6 +158,10 @@ final class CatalogSync implements AutoCloseable {
 
     void onRejections(Consumer<Map<String, String>> listener) {
         rejectionListener = listener;
+    }
+
+    void onNodeIndex(LongConsumer listener) {
+        nodeIndexListener = listener;
     }
 
     Optional<String> nameProblem() {
@@ -440,6 +446,8 @@ final class CatalogSync implements AutoCloseable {
         hasOtherOwner =
                 !entries.nodeId().isEmpty()
                         && !entries.nodeId().equalsIgnoreCase(localTables.node().id());
+        nodeIndexListener.accept(
+                entries.node() == null || hasOtherOwner ? 0 : entries.node().modifyIndex());
         if (hasOtherOwner) {
             claimNode();
             watch(entries);

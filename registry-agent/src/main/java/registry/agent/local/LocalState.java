@@ -14,6 +14,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -150,6 +151,14 @@ public final class LocalState implements AutoCloseable {
      */
     public void onRejections(Consumer<Map<String, String>> listener) {
         catalogSync.onRejections(listener);
+    }
+
+    /**
+     * Sets the listener that receives the {@code ModifyIndex} of this agent's catalog node after
+     * each read. It receives 0 if the node is absent, is not writable or has another agent's ID.
+     */
+    public void onNodeIndex(LongConsumer listener) {
+        catalogSync.onNodeIndex(listener);
     }
 
     /**

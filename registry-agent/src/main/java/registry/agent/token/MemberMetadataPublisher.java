@@ -22,6 +22,9 @@ public final class MemberMetadataPublisher implements MembershipView {
     @GuardedBy("this")
     private SortedMap<String, String> callerMetadata = new TreeMap<>();
 
+    @GuardedBy("this")
+    private String publishedClusterId = "";
+
     /**
      * Creates a publisher that adds the digest of {@code secret} to this node's gossiped metadata.
      *
@@ -30,6 +33,7 @@ public final class MemberMetadataPublisher implements MembershipView {
     public MemberMetadataPublisher(MembershipView members, String secret) {
         this.members = members;
         agentMetadata.put(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest(secret));
+        agentMetadata.put(NODE_INDEX, "0");
     }
 
     @Override
@@ -70,6 +74,13 @@ public final class MemberMetadataPublisher implements MembershipView {
     @Override
     public synchronized void publish(SortedMap<String, String> metadata) {
         callerMetadata = metadata;
+        String clusterId =
+                agentMetadata.getOrDefault(CLUSTER_ID, metadata.getOrDefault(CLUSTER_ID, ""));
+        if (!publishedClusterId.isEmpty() && !publishedClusterId.equals(clusterId)) {
+            // An index from the previous cluster could exceed that of the name's new owner.
+            agentMetadata.put(NODE_INDEX, "0");
+        }
+        publishedClusterId = clusterId;
         var all = new TreeMap<>(metadata);
         all.putAll(agentMetadata);
         members.publish(all);

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -145,6 +146,32 @@ class OtherNodeIdTest {
         restore(beforeReinstall);
 
         replacePredecessor("second");
+    }
+
+    @Test
+    void reportsHigherNodeIndexThanEveryEarlierOwnerOnlyWhileItOwnsTheNode() throws Exception {
+        var reported = new AtomicLong(-1);
+        state.onNodeIndex(reported::set);
+        SnapshotArchive.Saved ownedByOther = save();
+        long firstIndex = nodeIndex();
+        state.startSync();
+        awaitRejection();
+        assertThat(reported).hasValue(0);
+
+        register(OTHER_ID, "Check", SerfHealth.critical("n1"));
+        awaitWakeUp().until(() -> reported.get() > firstIndex);
+        SnapshotArchive.Saved ownedByAgent = save();
+
+        restore(ownedByOther);
+        awaitWakeUp().until(() -> reported.get() == 0);
+        long restoredIndex = nodeIndex();
+
+        restore(ownedByAgent);
+        awaitWakeUp().until(() -> reported.get() > restoredIndex);
+    }
+
+    private long nodeIndex() throws InterruptedException {
+        return read(CatalogEndpoint.NODE_SERVICES).requiredAt("/Node/ModifyIndex").asLong();
     }
 
     private void replacePredecessor(String checkId) throws Exception {

@@ -1,12 +1,17 @@
 package registry.agent.token;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.common.identity.MembershipView.CLUSTER_ID;
+import static registry.common.identity.MembershipView.NODE_INDEX;
 
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.identity.MembershipView;
 
 class MemberMetadataPublisherTest {
@@ -25,6 +30,28 @@ class MemberMetadataPublisherTest {
         public void publish(SortedMap<String, String> metadata) {
             published = metadata;
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void nodeIndexIsZeroAtStartupAndAfterMovingToAnotherCluster(boolean isServer) {
+        var view = new RecordingView();
+        var publisher = new MemberMetadataPublisher(view, "secret");
+        Consumer<SortedMap<String, String>> publish =
+                isServer ? publisher::publish : publisher::announce;
+        publish.accept(new TreeMap<>());
+        assertThat(view.published).containsEntry(NODE_INDEX, "0");
+
+        publisher.set(NODE_INDEX, "70");
+        publish.accept(new TreeMap<>(Map.of(CLUSTER_ID, "first")));
+        publisher.set("other", "x");
+        assertThat(view.published).containsEntry(NODE_INDEX, "70");
+
+        publish.accept(new TreeMap<>(Map.of(CLUSTER_ID, "second")));
+        assertThat(view.published).containsEntry(NODE_INDEX, "0");
+
+        publisher.set(NODE_INDEX, "5");
+        assertThat(view.published).containsEntry(NODE_INDEX, "5");
     }
 
     /** A failure that is no longer published looks like a recovery. */

@@ -48,6 +48,13 @@ public interface MembershipView {
     String NODE_TOKEN = "node_token";
 
     /**
+     * The metadata key for the {@code ModifyIndex} of a member's catalog node when the member last
+     * read it. The value is 0 unless that read showed the member as the node's owner in its current
+     * cluster. It can be forged, so it only decides name conflicts in gossip.
+     */
+    String NODE_INDEX = "node_index";
+
+    /**
      * The metadata key for the validity period of a member's TLS certificate. A member that uses
      * several certificates reports the one that expires first.
      */

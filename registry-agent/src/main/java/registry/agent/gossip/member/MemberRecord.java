@@ -68,6 +68,15 @@ public record MemberRecord(
         return tags.getOrDefault("dc", "");
     }
 
+    /** Returns the {@link MembershipView#NODE_INDEX}, or -1 if it is missing or not a number. */
+    public long nodeIndex() {
+        try {
+            return Long.parseLong(metadata.getOrDefault(MembershipView.NODE_INDEX, ""));
+        } catch (NumberFormatException e) {
+            return -1;
+        }
+    }
+
     /**
      * Returns whether a record received from the network has a valid name, address, ports and
      * incarnation.
@@ -208,7 +217,8 @@ public record MemberRecord(
     public String nameConflictMessage() {
         return ("node name or node ID is already in use by live member \"%s\" (node ID "
                         + "%s) at %s:%d; give this agent a unique -node and -node-id, or stop "
-                        + "the other agent. If the data directory was copied from another host "
+                        + "one of the agents. If one host has replaced the other, stop the old "
+                        + "one. If the data directory was copied from another host "
                         + "or a machine image, empty it on the host that has the copy; "
                         + "deleting the node-id file has no effect")
                 .formatted(name, id, address, port);

@@ -92,10 +92,8 @@ public class MembershipProtocol {
     /** The last member that was reported to use this node's name or ID, or null if none was. */
     private @Nullable MemberRecord conflictingMember;
 
-    /**
-     * The most recently seen process that uses this node's name or ID and has been running longer.
-     */
-    private @Nullable MemberRecord olderNameHolder;
+    /** The process to which this node has yielded its name or ID, or null if there is none. */
+    private @Nullable UUID yieldedTo;
 
     /**
      * Whether this node is waiting for a server to acknowledge its startup announcement. The node
@@ -785,8 +783,7 @@ public class MembershipProtocol {
             // without the sender noticing. Contact that process to find out whether it is still
             // running.
             dissemination.requestTable(update);
-            MemberRecord older = olderNameHolder;
-            boolean hasYielded = older != null && older.process().equals(update.process());
+            boolean hasYielded = update.process().equals(yieldedTo);
             if (!node.isStarting() && !hasYielded && node.prepareRefutation(update)) {
                 announce();
             }
@@ -801,21 +798,24 @@ public class MembershipProtocol {
 
     /**
      * Handles a direct message from another process that has this node's name or ID. The process
-     * with the longer uptime keeps the name. A message from this node's own address is ignored,
-     * because its sender is this node's previous process.
+     * with {@linkplain NameConflictResolver#hasPrecedence precedence} keeps the name. A message
+     * from this node's own address is ignored, because its sender is this node's previous process.
      */
     private void onNameConflict(MemberRecord record, long upMillis) {
         if (isPreviousLocalProcess(record)) {
             return;
         }
-        if (upMillis < clock.upMillis()) {
+        if (NameConflictResolver.hasPrecedence(node.record(), clock.upMillis(), record, upMillis)) {
+            if (record.process().equals(yieldedTo)) {
+                yieldedTo = null;
+            }
             dissemination.send(record, List.of());
             if (node.prepareRefutation(record)) {
                 announce();
             }
             return;
         }
-        olderNameHolder = record;
+        yieldedTo = record.process();
         boolean isNewConflict = !nameConflict.isClaimed(time());
         if (!keepsRunningDespite(record) && nameConflict.onClaim(time())) {
             node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));

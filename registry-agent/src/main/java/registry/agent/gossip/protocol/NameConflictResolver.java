@@ -1,5 +1,8 @@
 package registry.agent.gossip.protocol;
 
+import registry.agent.gossip.member.MemberRecord;
+import registry.common.identity.MembershipView;
+
 /**
  * The resolver that decides whether this node may keep its name and node ID. There are two kinds of
  * evidence for a conflict:
@@ -7,9 +10,10 @@ package registry.agent.gossip.protocol;
  * <ul>
  *   <li>A <em>report</em> is another member's statement that the name is taken. Reports only delay
  *       startup, because the reporter may not know yet that the name's holder has exited.
- *   <li>A <em>claim</em> is a direct message from an older process that has the same name or node
- *       ID and a different address. If claims continue for {@link #CONFLICT_TIMEOUT_MILLIS}, this
- *       node must stop, unless the cluster has already accepted it.
+ *   <li>A <em>claim</em> is a direct message from a process that has the same name or node ID, a
+ *       different address, and {@linkplain #hasPrecedence precedence}. If claims continue for
+ *       {@link #CONFLICT_TIMEOUT_MILLIS}, this node must stop, unless the cluster has already
+ *       accepted it.
  * </ul>
  *
  * <p>All times are in milliseconds. This class is not thread-safe.
@@ -24,7 +28,7 @@ final class NameConflictResolver {
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
     /**
-     * How long an older process must keep claiming this node's name or ID before this node stops. A
+     * How long another process must keep claiming this node's name or ID before this node stops. A
      * node that the cluster has already accepted keeps running. This timeout also limits how long
      * conflict reports can delay startup. It is longer than the time that the failure detector
      * needs to mark a silent process as failed.
@@ -69,6 +73,32 @@ final class NameConflictResolver {
     }
 
     /**
+     * Returns whether this node wins a conflict with another process. Both processes must reach the
+     * same result, because two winners would refute each other forever.
+     *
+     * <ol>
+     *   <li>Between two node IDs of one cluster, the higher {@link MembershipView#NODE_INDEX} wins.
+     *       A takeover and a restore both advance the node's index, so the current owner wins even
+     *       if the previous owner has not reached a server since.
+     *   <li>Otherwise, or if either record lacks a valid index, the longer uptime wins.
+     * </ol>
+     */
+    static boolean hasPrecedence(
+            MemberRecord local, long upMillis, MemberRecord other, long otherUpMillis) {
+        long index = local.nodeIndex();
+        long otherIndex = other.nodeIndex();
+        boolean areComparable =
+                index >= 0
+                        && otherIndex >= 0
+                        && !local.id().equals(other.id())
+                        && local.peer().clusterId().equals(other.peer().clusterId());
+        if (areComparable && index != otherIndex) {
+            return index > otherIndex;
+        }
+        return upMillis > otherUpMillis;
+    }
+
+    /**
      * Records that this node has received member records from the cluster. Startup waits for these
      * records, because they would reveal a name conflict.
      */
@@ -78,8 +108,8 @@ final class NameConflictResolver {
 
     /**
      * Records that this node currently has neighbors. The node counts as accepted by the cluster
-     * 10.5 seconds after it first had neighbors, unless an older process is claiming its name or
-     * ID. An accepted node keeps running if a name conflict occurs.
+     * 10.5 seconds after it first had neighbors, unless another process is claiming its name or ID.
+     * An accepted node keeps running if a name conflict occurs.
      */
     void onNeighborsPresent(long now) {
         if (!metOthers) {
@@ -126,13 +156,13 @@ final class NameConflictResolver {
         reports.last = Dispute.NEVER;
     }
 
-    /** Returns whether an older process has recently claimed this node's name or ID. */
+    /** Returns whether another process has recently claimed this node's name or ID. */
     boolean isClaimed(long now) {
         return claims.isActive(now);
     }
 
     /**
-     * Records that an older process at another address has claimed this node's name or ID.
+     * Records that a process at another address has claimed this node's name or ID.
      *
      * @return whether this node must stop, because the claims have continued for too long and the
      *     cluster has not accepted this node

@@ -3,6 +3,7 @@ package registry.agent.gossip.protocol;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.common.identity.MembershipView.NODE_INDEX;
 
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -174,6 +175,26 @@ class MembershipProtocolTest {
         assertThat(actions.stream().anyMatch(ProtocolAction.GiveUp.class::isInstance))
                 .isEqualTo(stops);
         assertThat(actions.contains(new ProtocolAction.NameChecked())).isEqualTo(!stops);
+    }
+
+    @Test
+    void refutesRelayedRecordOfRivalAgainAfterWinningTheNameBack() {
+        MembershipProtocol protocol = protocol(member("n1", 8301));
+        protocol.step(1, new ProtocolEvent.Publish(new TreeMap<>(Map.of(NODE_INDEX, "9"))));
+        MemberRecord rival = TestRecords.forge(member("n2", 8302), Map.of("Name", "n1"));
+        var record = List.of(TestRecords.forge(rival, Map.of("Incarnation", 100)));
+        var relayed = new ProtocolEvent.Message(new UUID(1, 1), GossipMessage.of(null, 0, record));
+
+        protocol.step(2, claim(rival, "20"));
+        assertThat(protocol.step(3, relayed)).doesNotContain(new ProtocolAction.Changed());
+
+        protocol.step(4, claim(rival, "0"));
+        assertThat(protocol.step(5, relayed)).contains(new ProtocolAction.Changed());
+    }
+
+    private static ProtocolEvent claim(MemberRecord rival, String nodeIndex) {
+        var record = TestRecords.forge(rival, Map.of("Metadata", Map.of(NODE_INDEX, nodeIndex)));
+        return new ProtocolEvent.Message(rival.process(), GossipMessage.of(record, 1, List.of()));
     }
 
     @Test

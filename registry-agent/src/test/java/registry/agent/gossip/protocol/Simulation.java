@@ -96,6 +96,11 @@ final class Simulation {
         /** The offset of this host's wall clock from the simulated time, in milliseconds. */
         final long clockOffset = random.nextInt(1_000);
 
+        String nodeId;
+
+        /** The value of {@link JoinPolicy#isEstablished} for the next process. */
+        boolean isEstablished;
+
         @Nullable Process process;
         boolean on = true;
         boolean refused;
@@ -118,6 +123,7 @@ final class Simulation {
         Machine(String name, String nodeName, int number) {
             this.name = name;
             this.nodeName = nodeName;
+            nodeId = "id-" + nodeName;
             isServer = number < 3;
             at =
                     new InetSocketAddress(
@@ -173,7 +179,7 @@ final class Simulation {
             this.machine = machine;
             MemberRecord self =
                     new MemberRecord(
-                            "id-" + machine.nodeName,
+                            machine.nodeId,
                             machine.nodeName,
                             machine.at.getAddress().getHostAddress(),
                             machine.at.getPort(),
@@ -187,7 +193,7 @@ final class Simulation {
                             State.STARTING,
                             now);
             var nodeRandom = new Random(random.nextLong());
-            var policy = new JoinPolicy(retryInterval, 0, false);
+            var policy = new JoinPolicy(retryInterval, 0, machine.isEstablished);
             inbox = new Inbox(new MembershipProtocol(self, table, policy, nodeRandom, now));
             processes.put(id, this);
         }
