@@ -214,7 +214,7 @@ print_instructions() {
   HAProxy   http://127.0.0.1:${ports[haproxy]}/
   Files     target/run/host*/consul.d, target/run/haproxy.cfg, target/run/*.log
 
-Try these in another terminal:
+Try these in another terminal, in the same directory:
   List the members     $registry members$flags
   Query the catalog    $curl '127.0.0.1:${ports[http]}/v1/catalog/service/web?pretty'
   Kill a backend       dev/run.sh kill web2
