@@ -103,7 +103,7 @@ function BackendTraffic({report, backend, entries}) {
         <div class="traffic card ${report.running ? '' : 'stale'}">
             <div class="traffic-header">
                 <h3>
-                    <${Status} status=${reportStatus({...report, services: [backend]})}/>
+                    <${Status} status=${reportStatus(report, backend)}/>
                     <${Link} href="#/haproxy" text="HAProxy on ${report.node}"/>
                 </h3>
                 <${ExternalLink} href=${report.statsPage}>HAProxy statistics<//>

@@ -143,11 +143,14 @@ export function backendStatus(backend) {
 
 /**
  * Returns the status of an HAProxy. A backend counts only if it is unavailable or differs from the
- * catalog, because a degraded service is not a problem of its load balancer.
+ * catalog, because a degraded service is not a problem of its load balancer. If `backend` is given,
+ * other backends and their problems are ignored.
  */
-export function reportStatus(report) {
-    const own = worstStatus(problemsOf('haproxy', report.node));
-    const failing = report.services.filter(each => isUnavailable(each) || differsFromCatalog(each));
+export function reportStatus(report, backend) {
+    const own = worstStatus(problemsOf('haproxy', report.node)
+        .filter(problem => !backend || affects(problem, backend.service)));
+    const failing = (backend ? [backend] : report.services)
+        .filter(each => isUnavailable(each) || differsFromCatalog(each));
     const statuses = report.running ? failing.map(backendStatus) : ['unknown'];
     return confirmed(mostUrgent([own, ...statuses]));
 }

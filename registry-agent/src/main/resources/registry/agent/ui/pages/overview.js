@@ -142,7 +142,10 @@ function Totals({summary}) {
 
 function LoadBalancers({summary}) {
     const reports = haproxyReports().filter(report => report.running);
-    const statuses = [...reports.map(reportStatus), ...problemsAbout('haproxy').map(problemStatus)];
+    const statuses = [
+        ...reports.map(report => reportStatus(report)),
+        ...problemsAbout('haproxy').map(problemStatus),
+    ];
     const {data, error} = query(HAPROXY_REPORTS);
     let none = summary.Complete ? 'None reporting' : 'Visible to you';
     if (data === undefined && error?.status !== 403) {
