@@ -29,7 +29,9 @@ Result = namedtuple("Result", "outcome test cause report")
 
 def read_results(directory):
     for report in sorted(directory.rglob("TEST-*.xml")):
-        for test in ElementTree.parse(report).iter("testcase"):
+        # Surefire copies these characters from the output of a failed test, although XML forbids them.
+        xml = re.sub("[\ufffe\uffff]", "?", report.read_text(encoding="utf-8", errors="replace"))
+        for test in ElementTree.fromstring(xml).iter("testcase"):
             failure = next((child for child in test if child.tag in ("failure", "error")), None)
             skipped = test.find("skipped")
             if failure is not None:
