@@ -40,11 +40,7 @@ final class ProtectedNodeIT {
         try (Cluster cluster = start(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
             Node owner = cluster.node("c1");
-            eventually()
-                    .untilAsserted(() ->
-                            assertThat(owner.agent().dataDir().resolve("serf/members.json"))
-                                    .content()
-                                    .contains(server.address() + ":"));
+            awaitRememberedMember(owner, server);
             eventually()
                     .until(() ->
                             server.get("/v1/catalog/service/web").text().contains(owner.address()));
@@ -99,7 +95,12 @@ final class ProtectedNodeIT {
                                             Map.of(
                                                     "name", "disk", "ttl", "1h", "status",
                                                     "passing")));
+            // A name conflict can stop an agent that has just joined, but not a restarted one.
+            awaitRememberedMember(old, server);
+            old.kill();
+            cluster.restart(List.of(old));
             awaitPassingInstance(server, old);
+            awaitFullSync(server, old);
             cluster.isolate(old);
             replacement.spawn();
             readmit(server, replacement);
@@ -204,6 +205,14 @@ final class ProtectedNodeIT {
         awaitHealth(operator, node, "passing");
     }
 
+    private static void awaitRememberedMember(Node node, Node member) {
+        eventually()
+                .untilAsserted(() ->
+                        assertThat(node.agent().dataDir().resolve("serf/members.json"))
+                                .content()
+                                .contains(member.address() + ":"));
+    }
+
     /** Waits until an agent has read its node, which it proves by removing an unknown service. */
     private static void awaitFullSync(Node server, Node node) throws Exception {
         server.put(
@@ -244,7 +253,7 @@ final class ProtectedNodeIT {
     }
 
     private static void awaitLog(Node node, String text) {
-        eventually().until(() -> node.agent().log().contains(text));
+        eventually().untilAsserted(() -> assertThat(node.agent().log()).contains(text));
     }
 
     private static void awaitHealth(Node observer, Node node, String status) {

@@ -53,6 +53,20 @@ class NameConflictSimulationTest {
         });
     }
 
+    @Test
+    void replacementStaysAliveWhileConflictStopsOldHostThatWasNeverAccepted() {
+        forEachSeed(site -> {
+            site.isolateOldHost();
+            site.simulation.kill(site.old);
+            site.simulation.start(site.old);
+
+            site.replace("9", "20");
+
+            site.assertKeepsName(site.second);
+            assertThat(site.old.refused).isTrue();
+        });
+    }
+
     @ParameterizedTest(name = "{0}")
     @CsvSource({
         "second host was not admitted, 9, 0",
@@ -211,10 +225,7 @@ class NameConflictSimulationTest {
         void replace(@Nullable String oldIndex, @Nullable String secondIndex) {
             publish(old, CLUSTER, oldIndex);
             run(10_000);
-            for (Machine other : simulation.machines.values()) {
-                simulation.cut(old, other);
-                simulation.cut(other, old);
-            }
+            isolateOldHost();
             if (simulation.random.nextBoolean()) {
                 simulation.freeze(old);
             }
@@ -229,6 +240,13 @@ class NameConflictSimulationTest {
             run(simulation.random.nextInt(10_000));
             simulation.heal();
             simulation.thaw(old);
+        }
+
+        void isolateOldHost() {
+            for (Machine other : simulation.machines.values()) {
+                simulation.cut(old, other);
+                simulation.cut(other, old);
+            }
         }
 
         void restart(Machine host) {
