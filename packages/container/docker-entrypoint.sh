@@ -1,12 +1,14 @@
 #!/bin/sh
 # Entry point of the agent image. It accepts the commands and environment variables of Consul's image.
 # See docs/guides/containers.md.
+#
+# Start the name of every internal variable with _registry_, so that it cannot overwrite a variable of the container.
 set -eu
 
-data_dir=${CONSUL_DATA_DIR:-/consul/data}
-config_dir=${CONSUL_CONFIG_DIR:-/consul/config}
-uid=${CONSUL_UID:-100}
-gid=${CONSUL_GID:-1000}
+_registry_data_dir=${CONSUL_DATA_DIR:-/consul/data}
+_registry_config_dir=${CONSUL_CONFIG_DIR:-/consul/config}
+_registry_uid=${CONSUL_UID:-100}
+_registry_gid=${CONSUL_GID:-1000}
 
 fail() {
     printf 'docker-entrypoint: %s\n' "$*" >&2
@@ -15,10 +17,10 @@ fail() {
 
 # Prints the first global address of the interface $1, preferring IPv4. $2 is the variable that names the interface.
 interface_address() {
-    for family in -4 -6; do
-        address=$(ip -o "$family" addr show dev "$1" scope global 2>/dev/null | sed -n '1s,.* inet6* \([^ /]*\).*,\1,p')
-        if [ -n "$address" ]; then
-            printf '%s\n' "$address"
+    for _registry_family in -4 -6; do
+        _registry_address=$(ip -o "$_registry_family" addr show dev "$1" scope global 2>/dev/null | sed -n '1s,.* inet6* \([^ /]*\).*,\1,p')
+        if [ -n "$_registry_address" ]; then
+            printf '%s\n' "$_registry_address"
             return
         fi
     done
@@ -35,46 +37,48 @@ should_drop_privileges() {
 }
 
 as_unprivileged_user() {
-    setpriv --reuid "$uid" --regid "$gid" --clear-groups "$@"
+    setpriv --reuid "$_registry_uid" --regid "$_registry_gid" --clear-groups "$@"
 }
 
 # Replaces this process with the given command, running as the unprivileged user.
 exec_unprivileged() {
     as_unprivileged_user true \
-        || fail "cannot switch from root to user $uid: start the container with --user $uid:$gid, or add the capabilities SETUID and SETGID"
+        || fail "cannot switch from root to user $_registry_uid:" \
+            "start the container with --user $_registry_uid:$_registry_gid, or add the capabilities SETUID and SETGID"
     # As in Consul's image, the variable takes effect even if its value is empty.
     if [ -n "${CONSUL_ALLOW_PRIVILEGED_PORTS+set}" ]; then
         set -- --inh-caps +net_bind_service --ambient-caps +net_bind_service "$@"
     fi
-    exec setpriv --reuid "$uid" --regid "$gid" --clear-groups "$@"
+    exec setpriv --reuid "$_registry_uid" --regid "$_registry_gid" --clear-groups "$@"
 }
 
 # Succeeds if the path $1 leads through a symbolic link of the unprivileged user. Root must not follow such a link,
 # because a compromised agent could point it at any directory.
 has_untrusted_link() {
-    namei --owners -- "$1" 2>/dev/null | grep -q "^ *l $(id -nu "$uid" 2>/dev/null || echo "$uid") "
+    namei --owners -- "$1" 2>/dev/null | grep -q "^ *l $(id -nu "$_registry_uid" 2>/dev/null || echo "$_registry_uid") "
 }
 
 # Makes the mounted directories usable by the unprivileged user. Failures are not fatal here, because some file systems
 # reject chown but allow access anyway. check_data_dir reports the problems that remain.
 fix_ownership() {
-    if ! has_untrusted_link "$data_dir"; then
-        mkdir -p "$data_dir" || true
-        if [ -n "$(find -H "$data_dir" ! -user "$uid" -print -quit 2>/dev/null)" ]; then
-            chown -R "$uid:$gid" "$data_dir/" || true
+    if ! has_untrusted_link "$_registry_data_dir"; then
+        mkdir -p "$_registry_data_dir" || true
+        if [ -n "$(find -H "$_registry_data_dir" ! -user "$_registry_uid" -print -quit 2>/dev/null)" ]; then
+            chown -R "$_registry_uid:$_registry_gid" "$_registry_data_dir/" || true
         fi
     fi
     # The configuration directory often belongs to a user of the host, so it keeps its owner if it is readable.
-    if [ -d "$config_dir" ] && ! has_untrusted_link "$config_dir" && ! as_unprivileged_user ls "$config_dir" >/dev/null 2>&1; then
-        chown "$uid:$gid" "$config_dir" || true
+    if [ -d "$_registry_config_dir" ] && ! has_untrusted_link "$_registry_config_dir" \
+        && ! as_unprivileged_user ls "$_registry_config_dir" >/dev/null 2>&1; then
+        chown "$_registry_uid:$_registry_gid" "$_registry_config_dir" || true
     fi
 }
 
 check_data_dir() {
-    for file in "$data_dir" "$data_dir"/*; do
-        if [ -e "$file" ] && ! [ -w "$file" ] && [ "$file" != "$data_dir/lost+found" ]; then
-            fail "user $(id -u) cannot write to $file, which is owned by user $(stat -c %u "$file"):" \
-                "mount a writable volume at $data_dir, and change its owner with chown -R $(id -u) or start the container as root"
+    for _registry_file in "$_registry_data_dir" "$_registry_data_dir"/*; do
+        if [ -e "$_registry_file" ] && ! [ -w "$_registry_file" ] && [ "$_registry_file" != "$_registry_data_dir/lost+found" ]; then
+            fail "user $(id -u) cannot write to $_registry_file, which is owned by user $(stat -c %u "$_registry_file"):" \
+                "mount a writable volume at $_registry_data_dir, and change its owner with chown -R $(id -u) or start the container as root"
         fi
     done
 }
@@ -82,7 +86,7 @@ check_data_dir() {
 # With a read-only root file system, keeps temporary files in the data directory instead of /tmp.
 ensure_temp_dir() {
     [ ! -w "${TMPDIR:-/tmp}" ] || return 0
-    export TMPDIR="$data_dir/.tmp"
+    export TMPDIR="$_registry_data_dir/.tmp"
     if rm -rf "$TMPDIR" && mkdir -m 700 "$TMPDIR"; then
         export REGISTRY_JAVA_OPTS="-Djava.io.tmpdir=$TMPDIR ${REGISTRY_JAVA_OPTS-}"
     fi 2>/dev/null
@@ -112,10 +116,10 @@ if should_drop_privileges; then
 fi
 shift
 
-uses_data_dir=yes
-for argument; do
-    case $argument in
-        -dev | --dev | -dev=true | --dev=true | -data-dir* | --data-dir*) uses_data_dir= ;;
+_registry_uses_data_dir=yes
+for _registry_argument; do
+    case $_registry_argument in
+        -dev | --dev | -dev=true | --dev=true | -data-dir* | --data-dir*) _registry_uses_data_dir= ;;
         -h | -help | --help) exec registry agent -h ;;
     esac
 done
@@ -126,7 +130,7 @@ fi
 if [ -n "${CONSUL_BIND_INTERFACE-}" ] && [ -z "${CONSUL_BIND-}" ]; then
     CONSUL_BIND=-bind=$(interface_address "$CONSUL_BIND_INTERFACE" CONSUL_BIND_INTERFACE)
 fi
-if [ -n "$uses_data_dir" ]; then
+if [ -n "$_registry_uses_data_dir" ]; then
     check_data_dir
 fi
 ensure_temp_dir
@@ -134,17 +138,17 @@ ensure_temp_dir
 # Each flag is prepended, so that the flags on the container's command line come last and take precedence.
 if [ -n "${CONSUL_LOCAL_CONFIG-}" ]; then
     # The value is passed as a file, because -hcl would take precedence over all other flags.
-    local_config=$(mktemp --suffix=.json) \
-        || fail "cannot write CONSUL_LOCAL_CONFIG to a file: mount a writable volume at $data_dir or a tmpfs at /tmp"
-    printf '%s\n' "$CONSUL_LOCAL_CONFIG" >"$local_config"
-    set -- -config-file "$local_config" "$@"
+    _registry_local_config=$(mktemp --suffix=.json) \
+        || fail "cannot write CONSUL_LOCAL_CONFIG to a file: mount a writable volume at $_registry_data_dir or a tmpfs at /tmp"
+    printf '%s\n' "$CONSUL_LOCAL_CONFIG" >"$_registry_local_config"
+    set -- -config-file "$_registry_local_config" "$@"
 fi
-if [ -d "$config_dir" ]; then
-    set -- -config-dir "$config_dir" "$@"
+if [ -d "$_registry_config_dir" ]; then
+    set -- -config-dir "$_registry_config_dir" "$@"
 fi
 # shellcheck disable=SC2086
 set -- ${CONSUL_BIND-} ${CONSUL_CLIENT-} "$@"
-if [ -n "$uses_data_dir" ]; then
-    set -- -data-dir "$data_dir" "$@"
+if [ -n "$_registry_uses_data_dir" ]; then
+    set -- -data-dir "$_registry_data_dir" "$@"
 fi
 exec registry agent "$@"

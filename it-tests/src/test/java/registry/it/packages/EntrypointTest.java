@@ -12,6 +12,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -164,6 +166,27 @@ class EntrypointTest {
         environment.remove("CONSUL_LOCAL_CONFIG");
         assertThat(commandLine("agent"))
                 .isEqualTo("<registry><agent><DATA><-bind=10.9.9.9><CONFIG>");
+    }
+
+    /** Uses every lowercase word of the script as a name, so that new variables are covered too. */
+    @ParameterizedTest
+    @CsvSource({"agent", "env"})
+    void keepsVariablesOfContainer(String command) throws IOException {
+        writeScript(directory.resolve("bin/registry"), "exec env");
+        environment.put("TMPDIR", directory.toString());
+        environment.put("CONSUL_LOCAL_CONFIG", "{}");
+        environment.put("CONSUL_BIND_INTERFACE", "eth0");
+        List<String> names =
+                Pattern.compile("\\b[a-z]\\w*")
+                        .matcher(Files.readString(script))
+                        .results()
+                        .map(MatchResult::group)
+                        .toList();
+        names.forEach(name -> environment.put(name, "inherited"));
+
+        List<String> variables = commandLine(command).lines().toList();
+
+        assertThat(names).isNotEmpty().allMatch(name -> variables.contains(name + "=inherited"));
     }
 
     @Test
