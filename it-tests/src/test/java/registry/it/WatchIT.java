@@ -3,6 +3,7 @@ package registry.it;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -12,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -103,6 +105,27 @@ final class WatchIT {
         agent.put("/v1/kv/watched/key", "one");
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
         assertThat(watch.isAlive()).isTrue();
+    }
+
+    @Test
+    void configuredHandlerRunsOnHostWithoutBinCat() throws Exception {
+        String hideCat = "cp /bin/cat $0 && mount --bind /dev/null /bin/cat && exec \"$@\"";
+        List<String> prefix = List.of("unshare", "-rm", "sh", "-c", hideCat, directory.toString());
+        assumeTrue(
+                Launcher.run(prefix, Map.of(), "").exit() == 0,
+                "mount namespaces are not available");
+        Path finished = directory.resolve("finished");
+        // The output exceeds the capacity of a pipe.
+        var watch = Map.of("type", "nodes", "handler", "seq 200000 && touch " + finished);
+        try (AgentProcess isolated =
+                AgentProcess.agent()
+                        .commandPrefix(prefix)
+                        .environment("PATH", directory + ":" + System.getenv("PATH"))
+                        .with("watches", List.of(watch))
+                        .start()) {
+            await().failFast(() -> isolated.log().contains("Failed to run watch handler"))
+                    .until(() -> Files.exists(finished));
+        }
     }
 
     private Process watch(String... arguments) throws IOException {

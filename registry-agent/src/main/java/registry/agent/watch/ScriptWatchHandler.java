@@ -35,6 +35,18 @@ public record ScriptWatchHandler(
     private static final int MAX_OUTPUT_BYTES = 4096;
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
 
+    /**
+     * The command that keeps a handler's output pipe open until its last child has closed it. The
+     * JDK closes the pipe of a process that exits, so the children would otherwise get SIGPIPE,
+     * even while they clean up.
+     *
+     * <p>The relay ignores the signals that Ctrl-C and systemd send to all of the agent's
+     * processes. It searches both {@code /bin}, which {@code PATH} may omit, and {@code PATH},
+     * because NixOS has no {@code /bin/cat}.
+     */
+    private static final List<String> OUTPUT_RELAY =
+            inShell("trap '' INT TERM && PATH=\"/bin${PATH:+:$PATH}\" && exec cat");
+
     /** Creates a handler without a timeout. */
     public ScriptWatchHandler(List<String> command, @Nullable Consumer<String> output) {
         this(command, output, null, _ -> {});
@@ -86,10 +98,8 @@ public record ScriptWatchHandler(
                             .redirectError(Redirect.INHERIT)
                             .start());
         }
-        // The JDK closes the pipe of a process that exits, so its children would get SIGPIPE, even
-        // while they clean up. cat keeps the pipe open until the last child has closed it.
         return ProcessBuilder.startPipeline(
-                List.of(builder.redirectErrorStream(true), new ProcessBuilder("/bin/cat")));
+                List.of(builder.redirectErrorStream(true), new ProcessBuilder(OUTPUT_RELAY)));
     }
 
     /**

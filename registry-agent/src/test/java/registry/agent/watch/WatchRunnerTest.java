@@ -234,6 +234,26 @@ class WatchRunnerTest {
         assertThat(directory.resolve("cleaned")).exists();
     }
 
+    /** Each {@code seq} writes more than a pipe holds, so it finishes only if the relay runs. */
+    @ParameterizedTest
+    @ValueSource(strings = {"INT", "TERM"})
+    void handlerCanWriteAfterItsOutputRelayIsSignaled(String signal) throws Exception {
+        String script =
+                """
+                set -e
+                seq 200000
+                for process in /proc/[0-9]*; do
+                    if [ $process/fd/0 -ef /proc/$$/fd/1 ]; then relay=${process#/proc/}; fi
+                done
+                kill -s %s $relay
+                seq 200000
+                """
+                        .formatted(signal);
+        var handler = new ScriptWatchHandler(ScriptWatchHandler.inShell(script), _ -> {});
+
+        assertThat(handler.handle(0, Json.mapper().nullNode())).isTrue();
+    }
+
     /** Each handler succeeds only if the other one is signaled within the same grace period. */
     @Test
     void handlersShareGracePeriod() {
