@@ -153,10 +153,34 @@ expect_blocked_start() {
     within 30 "$1" 'ls "$(journalctl -u consul -t consul -p err --since "$(<since)" | grep -om 1 "/etc/.*\.conf")"'
 }
 
+# Suspends the templates and watches on the hosts $1...
+suspend_watches() {
+    local name
+    for name; do
+        must "$name" "$(block 'stop WATCH_UNITS' | sed s/WATCH_UNITS/template/)"
+        must "$name" "$(block WATCH_FILES | sed s,WATCH_FILES,/etc/consul.d/watches.hcl,)"
+        must "$name" 'rm -f /home/billing/watched'
+    done
+}
+
+# Checks that the templates and watches on the hosts $1... are still suspended, and resumes them.
+resume_watches() {
+    local name
+    for name; do
+        within 180 "$name" "consul acl token read -self
+            $(block -passingonly | sed s/SERVICE/billing/) | wc -l | grep -x ${#nodes[@]}"
+        must "$name" 'test ! -e /home/billing/watched; ! systemctl is-active template'
+        must "$name" "$(block 'mv /var/backups/consul/watches')"
+        must "$name" "$(block 'start WATCH_UNITS' | sed s/WATCH_UNITS/template/)"
+        within 120 "$name" 'ls /home/billing/watched; systemctl is-active template'
+    done
+}
+
 switch_site() {
+    suspend_watches "${servers[@]}"
     must $first "$(block 'save consul.snap')"
     switch_nodes "${servers[@]}"
-    within 120 $first "$leader"
+    must $first "timeout 120 bash -c $(printf %q "$(block status/leader)")"
     must $first "$(block 'acl bootstrap'; block 'restore consul.snap')"
     switch_nodes "${clients[@]}"
     everywhere '! systemctl is-active requires bindsto partof'
@@ -164,6 +188,7 @@ switch_site() {
     write_drop_in "${nodes[@]}"
     must download-c1 "$(block Type=notify)"
     within 120 $first "$(block 'registry members')"
+    resume_watches "${servers[@]}"
 }
 
 reboot_site() {
@@ -227,7 +252,10 @@ roll_back_site() {
     done
     must $first 'echo "ui_config { enabled = true }" >/etc/consul.d/new.hcl'
     must $first "$(block 'saved validate') 2>&1 | grep ui_config; rm /etc/consul.d/new.hcl"
-    must $first "$(block 'saved validate'; block -format=consul)"
+    must $first "$(block 'saved validate')"
+    suspend_watches "${nodes[@]}"
+    must $first "$(block -format=consul)"
+    for name in "${servers[@]}"; do must "$name" "$(block remote.keyring)"; done
     everywhere "$(block 'rm -f /etc/systemd')"
     must download-c1 'systemctl show -p Type consul | grep -x Type=simple'
     replace_executable 'mv $consul.saved $consul' 'apt install /var/backups' "${nodes[@]}"
@@ -235,6 +263,7 @@ roll_back_site() {
     must $first "$(block 'restore back.snap')"
     start_dependent_units
     within 60 $first "$(block 'consul catalog services')"
+    resume_watches "${nodes[@]}"
     # A link that the agent's user has placed must not expose a file of root.
     must download-c1 'touch diverged; ln -sT /root /opt/consul/raft'
     everywhere "$move_aside"

@@ -44,6 +44,9 @@ case $HOSTNAME in
     *-s?) echo 'server = true bootstrap_expect = 3' ;;
     download-c1) echo 'ports { dns = 53 }' ;;
 esac >>/etc/consul.d/consul.hcl
+cat >/etc/consul.d/watches.hcl <<END
+watches = [{ type = "nodes", args = ["/usr/bin/touch", "/home/billing/watched"] }]
+END
 chown -R consul:consul /etc/consul.d
 chmod 640 /etc/consul.d/consul.hcl
 
@@ -64,5 +67,7 @@ esac
 for dependency in Requires BindsTo PartOf; do
     unit "/etc/systemd/system/${dependency,,}.service" "$dependency=consul.service"$'\nAfter=consul.service' 'ExecStart=/bin/sleep infinity'
 done
+# A stand-in for consul-template.
+unit /etc/systemd/system/template.service After=consul.service 'ExecStart=/bin/sleep infinity'
 systemctl daemon-reload
-systemctl enable --now consul requires bindsto partof
+systemctl enable --now consul requires bindsto partof template

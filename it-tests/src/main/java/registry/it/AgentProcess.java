@@ -213,6 +213,11 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         }
     }
 
+    /** Appends command-line arguments for subsequent starts of the process. */
+    public void arguments(String... args) {
+        setup.arguments(args);
+    }
+
     /** Sets an environment variable for subsequent starts of the process. */
     public void environment(String variable, String value) {
         setup.environment.put(variable, value);

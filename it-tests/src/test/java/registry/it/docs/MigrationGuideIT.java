@@ -45,9 +45,12 @@ final class MigrationGuideIT {
     private static final String CHECK = "1. Check the configuration and data";
     private static final String SERVERS = "3. Switch the servers";
     private static final String VERIFY = "6. Verify the migration";
+    private static final String SUSPEND = "Suspend templates and watches";
+    private static final String RESUME = "Resume templates and watches";
     private static final String WAN = "Migrate federated datacenters";
     private static final String NO_SNAPSHOT = "Migrate without a snapshot";
     private static final String ROLL_BACK = "Roll back to Consul";
+    private static final String ROTATED_KEY = "q0Zr3m8dJx1uVb6TgYw2Hn5KcLe7PaS9oDf4RiXjM0E=";
     private static final String NOT_IMPORTED = "will not be imported";
 
     private final GuideOperator operator = new GuideOperator(_ -> {});
@@ -65,6 +68,8 @@ final class MigrationGuideIT {
                         CHECK,
                         SERVERS,
                         VERIFY,
+                        SUSPEND,
+                        RESUME,
                         WAN,
                         NO_SNAPSHOT,
                         ROLL_BACK,
@@ -76,6 +81,33 @@ final class MigrationGuideIT {
                         "Wait for the API at startup",
                         "Keep using configuration management",
                         "Repair a host on which Consul was reinstalled");
+    }
+
+    /** The other tests select blocks by their content, and run them in this order. */
+    @Test
+    void guideOrdersItsStepsAsTested() throws IOException {
+        String suspend = "(#suspend-templates-and-watches)";
+        String resume = "(#resume-templates-and-watches)";
+        assertThat(GuideOperator.read(GUIDE))
+                .containsSubsequence(
+                        "## " + SERVERS,
+                        suspend,
+                        "save consul.snap",
+                        "ln -sf",
+                        "status/leader",
+                        "acl bootstrap",
+                        "restore consul.snap",
+                        "## " + VERIFY,
+                        resume)
+                .containsSubsequence(
+                        "## " + ROLL_BACK,
+                        "restore its copy",
+                        suspend,
+                        "-format=consul",
+                        "remote.keyring",
+                        "mv $consul.saved",
+                        "restore back.snap",
+                        resume);
     }
 
     @Test
@@ -103,7 +135,7 @@ final class MigrationGuideIT {
                 node.agent().reconfigure("acl", acl);
                 servers.run(node, "ln -s");
             }
-            GuideSite.awaitLeader(server);
+            servers.run(server, "status/leader");
             servers.run(server, "acl bootstrap");
             servers.run(server, "snapshot restore");
         }
@@ -113,6 +145,109 @@ final class MigrationGuideIT {
                 .contains("ACL not found");
         assertThat(operator.trySh(server, "registry acl bootstrap").out())
                 .contains("no longer allowed");
+    }
+
+    /**
+     * Each node has a configured watch. The watch on s2 is never suspended, and each direction
+     * pauses until it has removed its backends.
+     */
+    @Test
+    void haproxyKeepsItsBackendsDuringSwitchAndRollback() throws Exception {
+        prepareConsul(Cluster.of(2).clients(1));
+        Node client = cluster.node("c1");
+        for (Node node : cluster.nodes()) {
+            node.agent().arguments("-config-dir", operator.localize(node, "/etc/consul.d"));
+        }
+        startConsul(cluster.nodes());
+        operator.fillIn("WATCH_FILES", "etc/consul.d/watches.hcl");
+        operator.fillIn("SERVICE", "web");
+        try (var web = new WebApplication();
+                var onServer = new WatchedHaproxy(server);
+                var onClient = new WatchedHaproxy(client);
+                var unprotected = new WatchedHaproxy(cluster.node("s2"))) {
+            GuideSite.put(
+                    client,
+                    "/v1/agent/service/register",
+                    """
+                    {"Name": "web", "Port": %d,
+                     "Check": {"HTTP": "http://%s", "Interval": "1s", "Timeout": "1m"}}
+                    """
+                            .formatted(web.port(), web.address()));
+            awaitPassingInstance(client);
+            cluster.nodes().forEach(node -> GuideSite.put(node, "/v1/agent/reload", ""));
+            onServer.start();
+            onClient.start();
+            unprotected.awaitBackends("c1");
+
+            var servers = operator.follow(GUIDE, SERVERS);
+            suspendWatches(server);
+            servers.run(server, "snapshot save");
+            for (Node node : cluster.servers()) {
+                servers.run(node, "ln -s");
+            }
+            servers.run(server, "status/leader");
+            unprotected.awaitBackends("");
+            assertBackendsKept(onServer, onClient);
+            servers.run(server, "snapshot restore");
+            // Step 4 requires this for a service with a single instance.
+            suspendWatches(client);
+            servers.run(client, "ln -s");
+            awaitPassingInstance(client);
+            resumeWatches(server, onServer);
+            resumeWatches(client, onClient);
+            unprotected.awaitBackends("c1");
+            assertBackendsKept(onServer, onClient);
+
+            var rollBack = operator.follow(GUIDE, ROLL_BACK);
+            suspendWatches(server);
+            suspendWatches(client);
+            rollBack.run(server, "-format=consul");
+            switchBack(rollBack, cluster.servers());
+            unprotected.awaitBackends("");
+            assertBackendsKept(onServer, onClient);
+            switchBack(rollBack, cluster.clients());
+            rollBack.run(server, "consul snapshot restore");
+            awaitPassingInstance(client);
+            resumeWatches(server, onServer);
+            resumeWatches(client, onClient);
+            assertBackendsKept(onServer, onClient);
+
+            web.isHealthy = false;
+            onServer.awaitStatus(503);
+            onClient.awaitStatus(503);
+        }
+    }
+
+    private static void assertBackendsKept(WatchedHaproxy... proxies) throws IOException {
+        for (WatchedHaproxy haproxy : proxies) {
+            assertThat(haproxy.history()).containsOnly("c1");
+            assertThat(haproxy.status()).isEqualTo(200);
+        }
+    }
+
+    private void suspendWatches(Node node) throws Exception {
+        try (var suspend = operator.follow(GUIDE, SUSPEND)) {
+            suspend.skip("WATCH_UNITS");
+            suspend.run(node, "WATCH_FILES");
+        }
+    }
+
+    private void awaitPassingInstance(Node node) throws IOException {
+        eventually().until(() -> node.get("/v1/agent/health/service/name/web").isOk());
+        var resume = operator.follow(GUIDE, RESUME);
+        eventually()
+                .untilAsserted(() ->
+                        assertThat(resume.run(node, "-passingonly").lines())
+                                .containsExactly(node.name()));
+    }
+
+    private void resumeWatches(Node node, WatchedHaproxy haproxy) throws Exception {
+        int calls = haproxy.history().size();
+        try (var resume = operator.follow(GUIDE, RESUME)) {
+            resume.skip("-passingonly", "WATCH_UNITS");
+            resume.run(node, "consul reload");
+        }
+        await().until(() -> haproxy.history().size() > calls);
     }
 
     /** The secondary has two servers, so it imports nothing before the restore. */
@@ -258,6 +393,7 @@ final class MigrationGuideIT {
         migrate();
         assertRecoveryMovesNoLiveDatabase();
         changeKeyAndToken();
+        rotateGossipKey();
         rollBack();
         changeData();
         migrate();
@@ -372,6 +508,7 @@ final class MigrationGuideIT {
             for (Node node : nodes) {
                 servers.run(node, "ln -s");
             }
+            servers.run(nodes.getFirst(), "status/leader");
             nodes.forEach(node -> node.agent().awaitReady());
             // These servers already accept the operator's token.
             servers.skip("acl bootstrap");
@@ -400,6 +537,26 @@ final class MigrationGuideIT {
         }
     }
 
+    private void rotateGossipKey() {
+        changeKeyring("POST", ROTATED_KEY);
+        changeKeyring("PUT", ROTATED_KEY);
+        changeKeyring("DELETE", GuideSite.GOSSIP_KEY);
+        cluster.nodes().forEach(node -> node.agent().reconfigure("encrypt", ROTATED_KEY));
+    }
+
+    private void changeKeyring(String method, String key) {
+        String request = "{\"Key\": \"%s\"}".formatted(key);
+        eventually().until(() -> server.send(method, "/v1/operator/keyring", request).isOk());
+    }
+
+    private static void switchBack(GuideOperator.Procedure rollBack, List<Node> nodes)
+            throws Exception {
+        for (Node node : nodes) {
+            rollBack.run(node, "mv $consul.saved");
+        }
+        nodes.forEach(MigrationGuideIT::awaitConsul);
+    }
+
     private void rollBack() throws Exception {
         try (var rollBack = operator.follow(GUIDE, ROLL_BACK)) {
             rollBack.skip("apt install", "dnf swap", "daemon-reload");
@@ -409,10 +566,14 @@ final class MigrationGuideIT {
 
             rollBack.run(server, "consul.saved validate");
             rollBack.run(server, "-format=consul");
-            for (Node node : cluster.nodes()) {
-                rollBack.run(node, "mv $consul.saved");
+            for (Node node : cluster.servers()) {
+                rollBack.run(node, "remote.keyring");
             }
-            cluster.nodes().forEach(MigrationGuideIT::awaitConsul);
+            switchBack(rollBack, cluster.nodes());
+            assertThat(server.getJson("/v1/operator/keyring").findValues("Keys"))
+                    .as("keys of Consul's WAN and LAN pools")
+                    .hasSize(2)
+                    .allMatch(keys -> keys.size() == 1 && keys.has(ROTATED_KEY));
             rollBack.run(server, "consul snapshot restore");
             assertCurrentData();
             assertThat(rollBack.run(server, "consul members")).contains("c1", "generation");

@@ -24,7 +24,11 @@ final class WebApplication implements AutoCloseable {
 
     /** Returns the address as {@code host:port}. */
     String address() {
-        return "127.0.0.1:" + server.getAddress().getPort();
+        return "127.0.0.1:" + port();
+    }
+
+    int port() {
+        return server.getAddress().getPort();
     }
 
     @Override
