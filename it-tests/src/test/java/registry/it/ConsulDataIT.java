@@ -7,15 +7,20 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Response;
 
 /**
  * Tests importing snapshots and data directories that were written by Consul, and exporting a
@@ -24,6 +29,7 @@ import registry.common.client.RegistryClient;
 final class ConsulDataIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
     private static final ObjectMapper JSON = new ObjectMapper();
+    private static final String IMPORTED_TOKEN = "11111111-2222-4333-8444-555555555555";
 
     @TempDir private Path dir;
 
@@ -147,7 +153,7 @@ final class ConsulDataIT {
                 AgentProcess.agent()
                         .dataDir(dataDir("acl"))
                         .with("acl", acl)
-                        .token("11111111-2222-4333-8444-555555555555")
+                        .token(IMPORTED_TOKEN)
                         .start()) {
             assertThat(keys(agent)).isEqualTo(308);
             try (var app =
@@ -156,6 +162,96 @@ final class ConsulDataIT {
                 assertThat(app.get("/v1/kv/app/bytes", WAIT_TIMEOUT).status()).isEqualTo(200);
                 assertThat(app.get("/v1/kv/empty", WAIT_TIMEOUT).status()).isEqualTo(403);
             }
+        }
+    }
+
+    /** The second datacenter has been migrated already, and forwards its clients' requests. */
+    @Test
+    void servesNobodyUntilImportSucceedsAfterCrashAndFailure() throws Exception {
+        Path data = dataDir("acl");
+        // The import blocks while it reads this file from a pipe.
+        Path meta = data.resolve("raft/snapshots/2-330-1797528724055/meta.json");
+        Path savedMeta = Files.move(meta, dir.resolve("meta.json"));
+        assertThat(Launcher.run(List.of("mkfifo", meta.toString()), Map.of(), "").exit()).isZero();
+        int[] ports = Ports.free(5);
+        int[] remotePorts = Ports.free(5);
+        try (AgentProcess server =
+                        federated("dc1", ports, remotePorts)
+                                .dataDir(data)
+                                .with("acl", Map.of("enabled", true, "default_policy", "deny"))
+                                .token(IMPORTED_TOKEN)
+                                .prepare();
+                AgentProcess remote =
+                        federated("dc2", remotePorts, ports)
+                                .denyByDefault("initial_management", IMPORTED_TOKEN)
+                                .start();
+                var anonymous = new RegistryClient(remote.client().agent(), null)) {
+            Callable<Response> bootstrap =
+                    () -> anonymous.put("/v1/acl/bootstrap?dc=dc1", new byte[0], WAIT_TIMEOUT);
+            Callable<Response> read = () -> remote.get("/v1/kv/app/bytes?dc=dc1");
+            List<Callable<Response>> requests =
+                    List.of(
+                            bootstrap,
+                            read,
+                            () ->
+                                    anonymous.get(
+                                            "/v1/health/service/web?dc=dc1&stale", WAIT_TIMEOUT));
+
+            server.spawn();
+            awaitRejectionByImport(requests);
+            assertThat(remote.get("/v1/health/summary?dc=dc1").text())
+                    .contains("may be starting")
+                    .doesNotContain("retry_join");
+            server.kill();
+
+            server.spawn();
+            awaitRejectionByImport(requests);
+            Files.writeString(meta, "damaged");
+            assertThat(server.awaitExit(WAIT_TIMEOUT)).isEqualTo(1);
+
+            Files.move(savedMeta, meta, StandardCopyOption.REPLACE_EXISTING);
+            for (String start : List.of("import", "ordinary restart")) {
+                server.spawn();
+                assertThat(
+                                Awaitility.await()
+                                        .until(bootstrap, response -> response.status() != 500)
+                                        .text())
+                        .as(start)
+                        .contains("no longer allowed");
+                assertThat(
+                                Awaitility.await()
+                                        .until(read, response -> response.status() != 500)
+                                        .status())
+                        .as(start)
+                        .isEqualTo(200);
+                server.kill();
+            }
+        }
+    }
+
+    private static AgentProcess.Builder federated(String datacenter, int[] ports, int[] others) {
+        return AgentProcess.agent()
+                .ports(ports)
+                .with("datacenter", datacenter)
+                .with("primary_datacenter", datacenter)
+                .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
+                .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("retry_interval_wan", "1s");
+    }
+
+    /** Repeats the requests until they reach the importing server, and fails if one is served. */
+    private static void awaitRejectionByImport(List<Callable<Response>> requests) {
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            Awaitility.await()
+                    .until(() -> {
+                        List<Response> responses =
+                                threads.invokeAll(requests).stream()
+                                        .map(Future::resultNow)
+                                        .toList();
+                        assertThat(responses).extracting(Response::status).containsOnly(500);
+                        return responses.stream()
+                                .allMatch(response -> response.text().contains("still importing"));
+                    });
         }
     }
 

@@ -138,8 +138,12 @@ final class ClusterComponents {
         }
         var rpc = closer.register(createForwarder(server, storage, transport));
         router = rpc;
-        transport.serve(rpc.service());
-        transport.serve(rpc.wanService(config.node().datacenter(), membership::self));
+        transport.serve(rpc.service(storage.migration::isPending));
+        transport.serve(
+                rpc.wanService(
+                        config.node().datacenter(),
+                        membership::self,
+                        storage.migration::isPending));
         transport.listen(
                 new InetSocketAddress(
                         InetAddress.ofLiteral(config.addresses().bind()), config.ports().server()));

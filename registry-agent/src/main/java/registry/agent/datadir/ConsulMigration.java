@@ -49,12 +49,12 @@ public final class ConsulMigration {
 
     private final Path dataDir;
     private final Path markerFile;
-    private final boolean needed;
+    private volatile boolean isPending;
 
-    private ConsulMigration(Path dataDir, Path markerFile, boolean needed) {
+    private ConsulMigration(Path dataDir, Path markerFile, boolean isPending) {
         this.dataDir = dataDir;
         this.markerFile = markerFile;
-        this.needed = needed;
+        this.isPending = isPending;
     }
 
     /**
@@ -107,7 +107,7 @@ public final class ConsulMigration {
         if (!configured.isEmpty()) {
             return Optional.of(configured);
         }
-        Optional<String> id = needed ? ConsulAgentStateReader.nodeId(dataDir) : Optional.empty();
+        Optional<String> id = isPending ? ConsulAgentStateReader.nodeId(dataDir) : Optional.empty();
         try {
             return id.map(UUID::fromString).map(UUID::toString);
         } catch (IllegalArgumentException e) {
@@ -127,7 +127,7 @@ public final class ConsulMigration {
      */
     public void complete(AgentConfig config, LocalStore store, @Nullable Server server)
             throws IOException {
-        if (!needed) {
+        if (!isPending) {
             return;
         }
         log.info("found Consul data in data_dir, starting import: path={}", dataDir);
@@ -160,6 +160,12 @@ public final class ConsulMigration {
         Files.delete(markerFile);
         // If the marker survived a power failure, the next start would overwrite newer writes.
         DurableFiles.syncDirectory(dataDir);
+        isPending = false;
+    }
+
+    /** Returns whether there is data to import and {@link #complete} has not succeeded yet. */
+    public boolean isPending() {
+        return isPending;
     }
 
     /**

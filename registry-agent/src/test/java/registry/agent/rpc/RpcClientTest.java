@@ -96,7 +96,7 @@ class RpcClientTest {
                             address,
                             Datacenters.NONE,
                             ServerRoutes::find);
-            serverTransport.serve(rpc.service());
+            serverTransport.serve(rpc.service(() -> false));
             opened.add(this);
             gossip.put(name, port, MembershipView.State.ALIVE);
         }

@@ -120,8 +120,8 @@ class WanDirectoryTest {
                             address(),
                             others,
                             ServerRoutes::find);
-            transport.serve(rpc.service());
-            transport.serve(rpc.wanService(datacenter, this::self));
+            transport.serve(rpc.service(() -> false));
+            transport.serve(rpc.wanService(datacenter, this::self, () -> false));
             closeLater(this);
         }
 

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
@@ -217,9 +218,15 @@ public final class LeaderForwarder extends RetryingServerClient {
         }
     }
 
-    /** Returns the RPC service for the agents and servers of this datacenter. */
-    public Protocol service() {
-        return new RpcServer(local, this, () -> null, datacenters, routes).service(nodeId);
+    /**
+     * Returns the RPC service for the agents and servers of this datacenter.
+     *
+     * @param isImporting whether requests must be rejected because Consul's data has not been
+     *     imported yet
+     */
+    public Protocol service(BooleanSupplier isImporting) {
+        return new RpcServer(local, this, () -> null, datacenters, routes, isImporting)
+                .service(nodeId);
     }
 
     /**
@@ -228,9 +235,11 @@ public final class LeaderForwarder extends RetryingServerClient {
      *
      * @param self supplies the member entry with which this server identifies itself to those
      *     servers
+     * @param isImporting see {@link #service}
      */
-    public Protocol wanService(String datacenter, Supplier<Member> self) {
-        return new RpcServer(local, this, () -> self.get(), Datacenters.NONE, routes)
+    public Protocol wanService(
+            String datacenter, Supplier<Member> self, BooleanSupplier isImporting) {
+        return new RpcServer(local, this, () -> self.get(), Datacenters.NONE, routes, isImporting)
                 .wanService(datacenter);
     }
 

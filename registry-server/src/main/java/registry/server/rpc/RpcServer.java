@@ -7,11 +7,13 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.api.Member;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.FairScheduler;
@@ -62,6 +64,7 @@ public final class RpcServer implements PeerConnection.Handler {
     private final Supplier<@Nullable Member> self;
     private final Datacenters datacenters;
     private final RpcRoute.Lookup routes;
+    private final BooleanSupplier isImporting;
 
     // Visible for testing.
     final WriteQuotas writes = new WriteQuotas();
@@ -82,13 +85,18 @@ public final class RpcServer implements PeerConnection.Handler {
      * @param self supplies this server's WAN member entry, or supplies null if the handler serves
      *     the LAN
      * @param datacenters the datacenters to which requests may be forwarded
+     * @param isImporting whether the server has yet to import Consul's data. Until it has, its
+     *     state is not the site's, and anyone could bootstrap its ACLs. Every request other than a
+     *     status probe therefore fails with {@code NO_LEADER}, which callers retry.
      */
     RpcServer(
             ServerClient local,
             RetryingServerClient router,
             Supplier<@Nullable Member> self,
             Datacenters datacenters,
-            RpcRoute.Lookup routes) {
+            RpcRoute.Lookup routes,
+            BooleanSupplier isImporting) {
+        this.isImporting = isImporting;
         this.self = self;
         this.datacenters = datacenters;
         this.routes = routes;
@@ -156,6 +164,11 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     private void dispatch(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
+        if (isImporting.getAsBoolean()) {
+            throw new ApiException(
+                    ApiException.Kind.NO_LEADER,
+                    ErrorTexts.NO_LEADER + ": the server is still importing Consul's data");
+        }
         // A request that is marked as forwarded is not routed to the leader again, so only servers
         // may set this flag.
         if (frame.forwarded() && !request.connection().isFromServer()) {

@@ -117,7 +117,7 @@ class LeaderForwarderTest {
                                 "127.0.0.1:1",
                                 Datacenters.NONE,
                                 ServerRoutes::find));
-        followerTransport.serve(forwarder.service());
+        followerTransport.serve(forwarder.service(() -> false));
         followerAddress = followerTransport.listen(new InetSocketAddress("127.0.0.1", 0));
     }
 
@@ -142,7 +142,7 @@ class LeaderForwarderTest {
                                         "127.0.0.1:8300",
                                         Datacenters.NONE,
                                         ServerRoutes::find))
-                        .service());
+                        .service(() -> false));
         InetSocketAddress boundAddress = transport.listen(new InetSocketAddress("127.0.0.1", 0));
         return "127.0.0.1:" + boundAddress.getPort();
     }
@@ -544,7 +544,13 @@ class LeaderForwarderTest {
                                 Datacenters.NONE,
                                 ServerRoutes::find));
         transport.serve(
-                new RpcServer(counting, router, () -> null, Datacenters.NONE, ServerRoutes::find)
+                new RpcServer(
+                                counting,
+                                router,
+                                () -> null,
+                                Datacenters.NONE,
+                                ServerRoutes::find,
+                                () -> false)
                         .service("n3"));
         return "127.0.0.1:" + transport.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
     }

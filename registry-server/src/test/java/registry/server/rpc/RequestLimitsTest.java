@@ -84,7 +84,7 @@ class RequestLimitsTest {
 
     @BeforeEach
     void connect() throws IOException {
-        serverTransport.serve(rpc.service());
+        serverTransport.serve(rpc.service(() -> false));
         InetSocketAddress address = serverTransport.listen(new InetSocketAddress("127.0.0.1", 0));
         PeerDialer dialer =
                 peerTransport.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);

@@ -1,6 +1,7 @@
 package registry.server.rpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -16,10 +17,12 @@ import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
 import registry.common.limit.ClientQuota;
 import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryState;
@@ -70,8 +73,57 @@ class RpcServerTest {
             new LeaderForwarder(
                     leader, transport, "n1", LEADER, Datacenters.NONE, ServerRoutes::find);
 
+    private volatile boolean isImporting;
+
     private final RpcServer server =
-            new RpcServer(leader, forwarder, () -> null, Datacenters.NONE, ServerRoutes::find);
+            new RpcServer(
+                    leader,
+                    forwarder,
+                    () -> null,
+                    Datacenters.NONE,
+                    ServerRoutes::find,
+                    () -> isImporting);
+
+    @Test
+    void servesOnlyStatusDuringImport() throws Exception {
+        isImporting = true;
+        leader.response.complete(ApiResponse.json(Json.write(true)));
+        transport.serve(server.service("n1"));
+        InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
+        var read = ServerRequest.of(KvEndpoint.GET, "a");
+        var requests =
+                List.of(
+                        write(1),
+                        read,
+                        read.with(Consistency.STALE),
+                        read.waiting(1, Duration.ofMinutes(1)));
+        try (var client = new Transport(() -> "", null)) {
+            PeerDialer peer =
+                    client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+            QUICKLY.until(() -> peer.connection() != null);
+            var remote = new RemoteServer("n1", peer, false);
+            var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
+            for (ServerRequest request : requests) {
+                assertThatExceptionOfType(ApiException.class)
+                        .isThrownBy(() -> remote.send(request, retry))
+                        .matches(e -> e.kind() == ApiException.Kind.NO_LEADER);
+            }
+            assertThat(leader.isCalled).isFalse();
+            var reportedLeader = new CompletableFuture<String>();
+            await().until(() -> {
+                remote.requestStatus(
+                        (status, _) -> reportedLeader.complete(status.leader()), () -> {});
+                return reportedLeader.isDone();
+            });
+            assertThat(reportedLeader).isCompletedWithValue(LEADER);
+
+            isImporting = false;
+
+            for (ServerRequest request : requests) {
+                assertThat(remote.send(request, retry).status()).isEqualTo(200);
+            }
+        }
+    }
 
     @Test
     void chargesCanceledReadUntilItEnds() throws IOException {

@@ -74,6 +74,12 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
             byte[] json = Json.write(HealthSummary.withoutLeader(problem));
             return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
         }
+        if (forwarder.in("").leaderAddress().isPresent()) {
+            // This agent reaches its cluster, so advice about its settings would mislead.
+            throw new ApiException(
+                    ApiException.Kind.NO_LEADER,
+                    "No server returned the health summary in time. The servers may be starting or overloaded; try again");
+        }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
                 "No server with current data is responding to this agent; known servers: %s. %s"
