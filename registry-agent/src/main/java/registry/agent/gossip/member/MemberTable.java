@@ -297,6 +297,18 @@ public final class MemberTable {
         return digest;
     }
 
+    /**
+     * Returns a hash that changes when a member joins, restarts, changes its state or is reaped,
+     * but not when it only publishes new metadata.
+     */
+    public synchronized long membershipHash() {
+        long hash = 0;
+        for (MemberEntry entry : members.values()) {
+            hash = 31 * (31 * hash + entry.record.process().hashCode()) + rank(entry.record);
+        }
+        return hash;
+    }
+
     public synchronized Optional<MemberRecord> find(String name) {
         return Optional.ofNullable(recordAt(key(name)));
     }

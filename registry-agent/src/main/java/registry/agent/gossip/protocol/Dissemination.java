@@ -42,7 +42,7 @@ class Dissemination {
     static final long COMPARE_INTERVAL_MILLIS = 2_000;
 
     /**
-     * The interval between table comparisons once the table has been unchanged for {@link
+     * The interval between table comparisons once the membership has been unchanged for {@link
      * #IDLE_THRESHOLD_MILLIS}.
      */
     private static final long IDLE_COMPARE_INTERVAL_MILLIS = 10_000;
@@ -73,10 +73,10 @@ class Dissemination {
     private long nextComparison;
     private long nextFullSyncAt = Long.MIN_VALUE;
 
-    /** The table digest at the last periodic comparison. */
-    private long lastDigest;
+    /** The {@link MemberTable#membershipHash} at the last periodic comparison. */
+    private long lastMembership;
 
-    private long digestChangedAt;
+    private long membershipChangedAt;
 
     /**
      * Creates the dissemination component of {@code node}.
@@ -88,7 +88,7 @@ class Dissemination {
         this.clock = node.clock;
         this.detector = detector;
         nextComparison = clock.now() + COMPARE_INTERVAL_MILLIS;
-        digestChangedAt = clock.now();
+        membershipChangedAt = clock.now();
     }
 
     /**
@@ -250,23 +250,24 @@ class Dissemination {
 
     /**
      * Compares this node's member table with that of a random neighbor if a comparison is due.
-     * Skips the comparison while this node's table is still changing.
+     * Skips the comparison while members are joining or departing. Metadata changes do not defer
+     * it, because one member could then suspend all comparisons indefinitely.
      */
     void tick() {
         long now = clock.now();
         if (now < nextComparison) {
             return;
         }
-        long digest = node.table.digest();
-        if (digest == lastDigest) {
+        long membership = node.table.membershipHash();
+        if (membership == lastMembership) {
             node.sample(1, detector.neighbors(), peer -> !peer.isProbed()).forEach(this::compare);
         } else {
-            digestChangedAt = now;
+            membershipChangedAt = now;
         }
-        lastDigest = digest;
+        lastMembership = membership;
         nextComparison =
                 now
-                        + (now - digestChangedAt > IDLE_THRESHOLD_MILLIS
+                        + (now - membershipChangedAt > IDLE_THRESHOLD_MILLIS
                                 ? IDLE_COMPARE_INTERVAL_MILLIS
                                 : COMPARE_INTERVAL_MILLIS);
     }
@@ -290,10 +291,13 @@ class Dissemination {
 
     void onComparison(@Nullable MemberRecord from, Comparison remote, List<MemberRecord> members) {
         MemberTable table = node.table;
-        long digest = table.digest();
         boolean shouldDefer =
-                remote.hop() == 0 && (digest != lastDigest || clock.now() < nextFullSyncAt);
-        if (digest == remote.digest() || remote.hop() >= Comparison.LAST_HOP || shouldDefer) {
+                remote.hop() == 0
+                        && (table.membershipHash() != lastMembership
+                                || clock.now() < nextFullSyncAt);
+        if (table.digest() == remote.digest()
+                || remote.hop() >= Comparison.LAST_HOP
+                || shouldDefer) {
             return;
         }
         List<MemberRecord> all = table.all();
