@@ -70,6 +70,7 @@ public class MembershipProtocol {
     private final FailureDetector detector;
     private final Dissemination dissemination;
     private final Displacements displacements;
+    private final DuplicateLogger duplicates;
     private final Joiner joiner;
     private final Suspicions suspicions;
     private final JoinPolicy joinPolicy;
@@ -136,6 +137,7 @@ public class MembershipProtocol {
         this.detector = new FailureDetector(node);
         this.dissemination = new Dissemination(node, detector);
         this.displacements = new Displacements(node);
+        duplicates = new DuplicateLogger(node);
         this.joiner = new Joiner(node, dissemination, joinPolicy);
         this.suspicions = new Suspicions(clock);
     }
@@ -309,13 +311,16 @@ public class MembershipProtocol {
         node.markStarted();
         joiner.onStarted();
         announce();
-        List<MemberRecord> servers =
-                table.liveExcept(node.id()).stream().filter(MemberRecord::server).toList();
+        List<MemberRecord> servers = liveServers();
         servers.forEach(server -> dissemination.send(server, List.of()));
         awaitsServerAck = !servers.isEmpty();
         if (!awaitsServerAck) {
             node.emit(new ProtocolAction.Announced());
         }
+    }
+
+    private List<MemberRecord> liveServers() {
+        return table.liveExcept(node.id()).stream().filter(MemberRecord::server).toList();
     }
 
     /**
@@ -441,6 +446,9 @@ public class MembershipProtocol {
      */
     private void onAlive(UUID process) {
         MemberRecord member = table.findByProcess(process).orElse(null);
+        if (member != null) {
+            duplicates.onAlive(member);
+        }
         boolean wasPinged = suspicions.wasPinged(process);
         MemberRecord cleared = suspicions.remove(process);
         if (cleared != null) {
@@ -563,6 +571,7 @@ public class MembershipProtocol {
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
+                    duplicates.onDuplicate(holder, record);
                 }
                 return;
             }
@@ -824,6 +833,10 @@ public class MembershipProtocol {
                     "node name conflict; this agent keeps running but is not visible to "
                             + "other members: ";
             node.emit(new ProtocolAction.Log(Level.ERROR, line + record.nameConflictMessage()));
+            if (nextClaim == ProbeTarget.NEVER) {
+                // Once per claim, let the servers log the conflict even if none is a neighbor.
+                liveServers().forEach(server -> dissemination.send(server, List.of()));
+            }
         } else if (isNewConflict) {
             String line = "node name conflict; this agent stops if the conflict persists: ";
             node.emit(new ProtocolAction.Log(Level.WARN, line + record.nameConflictMessage()));

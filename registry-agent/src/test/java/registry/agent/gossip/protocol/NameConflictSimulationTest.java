@@ -93,6 +93,90 @@ class NameConflictSimulationTest {
     }
 
     @Test
+    void originalWinsAgainstCloneWhileBothRewriteTheNode() {
+        forEachSeed(site -> {
+            site.second.nodeId = site.old.nodeId;
+            site.replace("9", "20");
+            site.rewriteNode(site.old, site.second);
+            UUID original = requireNonNull(site.old.process).id;
+            assertThat(site.records()).extracting(MemberRecord::process).containsOnly(original);
+        });
+    }
+
+    @Test
+    void lostUpdateIsRecoveredWhileNodeKeepsBeingRewritten() {
+        forEachSeed(site -> {
+            site.rewriteNode(site.old);
+            MemberRecord departed =
+                    TestRecords.forge(
+                                    site.records().getFirst(),
+                                    Map.of(
+                                            "Name",
+                                            "gone",
+                                            "ID",
+                                            "id-gone",
+                                            "Via",
+                                            new UUID(1, 1).toString(),
+                                            "Address",
+                                            "10.9.9.9"))
+                            .withState(State.LEFT, site.simulation.now);
+            // Only a table comparison spreads a record that is stored without being gossiped.
+            requireNonNull(site.observers.getFirst().process)
+                    .table
+                    .merge(departed, site.simulation.now);
+
+            site.rewriteNode(site.old);
+
+            assertThat(requireNonNull(site.old.process).table.find("gone")).isPresent();
+        });
+    }
+
+    @Test
+    void serversWarnOncePerMinuteWhileOldHostRuns() {
+        forEachSeed(site -> {
+            site.replace("9", "20");
+            site.run(170_000);
+            for (Machine observer : site.observers) {
+                assertThat(conflictWarnings(observer))
+                        .hasSizeBetween(observer.isServer ? 2 : 0, 3)
+                        .allSatisfy(line ->
+                                assertThat(line)
+                                        .contains(
+                                                "node=db",
+                                                " member_address="
+                                                        + site.second.at.getHostString()
+                                                        + ":8301",
+                                                " other_address="
+                                                        + site.old.at.getHostString()
+                                                        + ":8301"));
+            }
+        });
+    }
+
+    @Test
+    void nobodyWarnsAboutRestartedOrReplacedHost() {
+        forEachSeed(site -> {
+            for (int i = 0; i < 5; i++) {
+                site.restart(site.old);
+                site.run(site.simulation.random.nextInt(5_000));
+            }
+            if (site.simulation.random.nextBoolean()) {
+                site.simulation.powerOff(site.old);
+            } else {
+                site.simulation.kill(site.old);
+            }
+            site.simulation.start(site.second);
+            site.assertGainsName(site.second);
+            assertThat(site.observers)
+                    .allSatisfy(observer -> assertThat(conflictWarnings(observer)).isEmpty());
+        });
+    }
+
+    private static List<String> conflictWarnings(Machine observer) {
+        return observer.warnings.stream().filter(line -> line.contains("name conflict")).toList();
+    }
+
+    @Test
     void indexOfAnotherClusterIsIgnored() {
         forEachSeed(site -> {
             site.replace("9", "0");
@@ -240,6 +324,16 @@ class NameConflictSimulationTest {
             run(simulation.random.nextInt(10_000));
             simulation.heal();
             simulation.thaw(old);
+        }
+
+        /** Lets the hosts publish a higher index every second, for a minute. */
+        void rewriteNode(Machine... hosts) {
+            for (int i = 0; i < 60; i++) {
+                for (Machine host : hosts) {
+                    publish(host, CLUSTER, Long.toString(simulation.time()));
+                }
+                run(1_000);
+            }
         }
 
         void isolateOldHost() {

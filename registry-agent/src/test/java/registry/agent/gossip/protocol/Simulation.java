@@ -23,6 +23,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.common.identity.MembershipView.State;
@@ -97,6 +98,9 @@ final class Simulation {
         final long clockOffset = random.nextInt(1_000);
 
         String nodeId;
+
+        /** The warnings that this host's processes have logged. */
+        final List<String> warnings = new ArrayList<>();
 
         /** The value of {@link JoinPolicy#isEstablished} for the next process. */
         boolean isEstablished;
@@ -549,7 +553,12 @@ final class Simulation {
                 process.machine.refused = true;
                 kill(process.machine);
             }
-            case ProtocolAction.Log line -> addTrace(process.machine + ": " + line.line());
+            case ProtocolAction.Log line -> {
+                addTrace(process.machine + ": " + line.line());
+                if (line.level() == Level.WARN) {
+                    process.machine.warnings.add(line.line());
+                }
+            }
         }
     }
 
