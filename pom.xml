@@ -4,7 +4,7 @@
 
   <groupId>registry</groupId>
   <artifactId>registry</artifactId>
-  <version>0.9.0</version>
+  <version>0.9.0-rc.1</version>
   <packaging>pom</packaging>
   <name>registry</name>
   <description>A Consul-compatible service registry on the JVM</description>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>registry</groupId>
     <artifactId>registry</artifactId>
-    <version>0.9.0</version>
+    <version>0.9.0-rc.1</version>
   </parent>
 
   <artifactId>test-support</artifactId>
