@@ -41,8 +41,9 @@ public record ServerStatus(
 
     /** The advice for an agent that does not find the servers that it expects. */
     public static final String CONNECTION_ADVICE =
-            "Check that the servers are running and listed in retry_join, that all agents have the "
-                    + "same gossip key, datacenter and TLS settings, and that ports 8300 and 8301 are open";
+            "Check that the servers have finished starting and are listed in retry_join, "
+                    + "that all agents have the same gossip key, datacenter and TLS settings, "
+                    + "and that ports 8300 and 8301 are open";
 
     public static final String ACL_DISABLED = "disabled";
 

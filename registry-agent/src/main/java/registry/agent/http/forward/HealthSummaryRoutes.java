@@ -78,7 +78,7 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
             // This agent reaches its cluster, so advice about its settings would mislead.
             throw new ApiException(
                     ApiException.Kind.NO_LEADER,
-                    "No server returned the health summary in time. The servers may be starting or overloaded; try again");
+                    "No server returned the health summary in time. The servers may be starting, overloaded or unreachable; try again");
         }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
