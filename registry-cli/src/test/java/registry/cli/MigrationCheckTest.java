@@ -166,19 +166,13 @@ class MigrationCheckTest {
                         "encrypt=``",
                         "server=false"),
                 warning(
-                        "loses its locks",
-                        "gossip_lan{probe_interval=`5s` gossip_interval=`9s`}",
-                        "gossip_lan{probe_interval=`1000ms`}",
-                        "gossip_lan{probe_interval=`100ms`}",
-                        "gossip_lan{probe_interval=`soon`}"),
-                warning(
-                        "loses its locks",
-                        "gossip_lan{probe_timeout=`501ms`}",
+                        "silent for more than 35s fails",
+                        "gossip_lan{probe_interval=`5s` suspicion_mult=6 probe_timeout=`501ms`}",
                         "gossip_lan{probe_timeout=`500ms`}"),
                 warning(
-                        "loses its locks",
-                        "gossip_lan{suspicion_mult=5}",
-                        "gossip_lan{suspicion_mult=4}"),
+                        "the tolerated pause is limited to 2m0s",
+                        "gossip_lan{suspicion_mult=120}",
+                        "gossip_lan{suspicion_mult=119}"),
                 warning(
                         "Set tls_server_name",
                         "enable_agent_tls_for_checks=true server_name=`a`",

@@ -21,6 +21,7 @@ import registry.api.Locality;
 import registry.api.Node;
 import registry.api.compat.ConsulVersion;
 import registry.common.encryption.Keyring;
+import registry.common.identity.FailureTimeouts;
 import registry.common.net.HostPort;
 import registry.common.net.IpNetwork;
 import registry.common.tls.TlsFiles;
@@ -137,6 +138,7 @@ public record AgentConfig(
             int retryMax,
             boolean rejoinAfterLeave,
             Duration reconnectTimeout,
+            FailureTimeouts failureTimeouts,
             Keyring.Config security) {
         public boolean joinsOthers() {
             return !startJoin.isEmpty() || hasRetryJoin();

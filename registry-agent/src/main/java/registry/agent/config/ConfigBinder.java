@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -19,8 +20,10 @@ import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.AgentConfig.Ports;
 import registry.api.AutopilotConfig;
 import registry.api.Locality;
+import registry.api.duration.GoDuration;
 import registry.common.encryption.GossipKey;
 import registry.common.encryption.Keyring;
+import registry.common.identity.FailureTimeouts;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
@@ -144,7 +147,29 @@ record ConfigBinder(
                 settings.getInt("retry_max"),
                 settings.getBoolean("rejoin_after_leave"),
                 settings.getDuration("reconnect_timeout"),
+                failureTimeouts(),
                 keyring());
+    }
+
+    /** Derives the tolerated pause, which is Consul's minimum for a cluster of up to ten nodes. */
+    private FailureTimeouts failureTimeouts() {
+        Settings gossip = settings.section("gossip_lan");
+        long multiplier = gossip.getLong("suspicion_mult");
+        Duration interval = gossip.getDuration("probe_interval");
+        // Multiply as doubles, because the product can overflow a long.
+        long pauseNanos = (long) ((multiplier + 1.0) * interval.toNanos());
+        long minNanos = FailureTimeouts.MIN_PAUSE.toNanos();
+        long maxNanos = FailureTimeouts.MAX_PAUSE.toNanos();
+        if (pauseNanos > maxNanos) {
+            warnings.accept(
+                    ("gossip_lan: the tolerated pause is limited to %s, although suspicion_mult = %d "
+                                    + "and probe_interval = \"%s\" request more; lower one of them")
+                            .formatted(
+                                    GoDuration.format(FailureTimeouts.MAX_PAUSE),
+                                    multiplier,
+                                    GoDuration.format(interval)));
+        }
+        return new FailureTimeouts(Duration.ofNanos(Math.clamp(pauseNanos, minNanos, maxNanos)));
     }
 
     private AgentConfig.ProcessConfig process(boolean server) {

@@ -180,7 +180,12 @@ public final class GossipMembership implements Membership {
         var joinPolicy = new JoinPolicy(options.retryInterval(), retryMax, isEstablished);
         membership =
                 new MembershipProtocol(
-                        initialRecord, table, joinPolicy, new Random(), GossipEventLoop.now());
+                        initialRecord,
+                        table,
+                        joinPolicy,
+                        options.failureTimeouts(),
+                        new Random(),
+                        GossipEventLoop.now());
         protocol = new GossipEventLoop(config, membership, this::handleAction);
         sockets.onIdentityProbe(request ->
                 request.indirect()

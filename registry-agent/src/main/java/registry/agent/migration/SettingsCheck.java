@@ -32,13 +32,13 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
     }
 
     private void checkTiming() {
-        if (exceeds("/gossip_lan/probe_interval", Duration.ofSeconds(1))
-                || exceeds("/gossip_lan/probe_timeout", Duration.ofMillis(500))
-                || settings.at("/gossip_lan/suspicion_mult").asInt() > 4) {
+        if (exceeds("/gossip_lan/probe_timeout", Duration.ofMillis(500))) {
+            Duration pause = config.gossip().failureTimeouts().toleratedPause();
             warnings.add(
-                    "gossip_lan has no effect, so a node that is silent for about 6 seconds fails, "
-                            + "leaves DNS and loses its locks. Make sure that hosts do not pause "
-                            + "for that long, for example during backups");
+                    ("gossip_lan.probe_timeout has no effect. A node that is silent for more than %s "
+                                    + "fails, leaves DNS and loses its locks. If hosts pause for longer, "
+                                    + "raise gossip_lan.probe_interval on all agents")
+                            .formatted(GoDuration.format(pause)));
         }
         if (exceeds("/performance/rpc_hold_timeout", Duration.ofSeconds(7))) {
             warnings.add(

@@ -15,6 +15,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.protocol.Datagram.Kind;
 import registry.agent.gossip.protocol.ProbeTarget.Suspicion;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
@@ -38,10 +39,9 @@ import registry.common.identity.MembershipView.State;
  *       30 datagrams, so more frequent probes would add to the load that often causes the silence.
  *       A suspect that is not a neighbor is probed indirectly every 200 ms, through at most two
  *       members.
- *   <li>A suspect fails after 6.2 seconds of silence, so that an outage of up to five seconds is
- *       tolerated.
- *   <li>If the suspect's host refuses connections, the agent may be restarting, so the timeout is
- *       extended to 10 seconds.
+ *   <li>A suspect fails after the {@linkplain FailureTimeouts#silenceTimeout silence timeout}.
+ *   <li>If the suspect's host refuses connections, the agent may be restarting, so the longer
+ *       {@linkplain FailureTimeouts#restartTimeout restart timeout} applies.
  *   <li>A refused connection means immediate failure in three cases: the member is leaving, another
  *       process uses its name, or this node has never heard from it and another member reported it
  *       as failed.
@@ -60,21 +60,6 @@ class FailureDetector {
     private static final long PROBE_INTERVAL_MILLIS = 200;
 
     /**
-     * How long a process may be silent before it is considered failed. The timeout is the sum of
-     * three parts: the five-second outage that must be tolerated; one heartbeat interval, because
-     * the last heartbeat can precede the outage by that much; and two probe intervals, so that a
-     * probe can succeed after the outage.
-     */
-    private static final long FAILURE_TIMEOUT_MILLIS =
-            5_000 + HEARTBEAT_INTERVAL_MILLIS + 2 * PROBE_INTERVAL_MILLIS;
-
-    /**
-     * The extended failure timeout that applies while connections to the process are refused.
-     * Refused connections suggest that the agent is restarting.
-     */
-    private static final long RESTART_TIMEOUT_MILLIS = 10_000;
-
-    /**
      * How long this node waits for a heartbeat or a refutation after another member reports a
      * process as failed. This timeout applies if this node does not probe the process, or has never
      * received a message from the process.
@@ -90,6 +75,8 @@ class FailureDetector {
     private final LocalNode node;
     private final LocalClock clock;
     private final InetSocketAddress localAddress;
+    private final long silenceTimeoutMillis;
+    private final long restartTimeoutMillis;
     private final Map<UUID, ProbeTarget> peers = new LinkedHashMap<>();
     private long nextHeartbeat = Long.MIN_VALUE;
     private long wakeAt;
@@ -100,10 +87,12 @@ class FailureDetector {
      */
     private @Nullable UUID reportedNeighbor;
 
-    FailureDetector(LocalNode node) {
+    FailureDetector(LocalNode node, FailureTimeouts timeouts) {
         this.node = node;
         this.clock = node.clock;
         this.localAddress = Objects.requireNonNull(node.record().socketAddress());
+        this.silenceTimeoutMillis = timeouts.silenceTimeout().toMillis();
+        this.restartTimeoutMillis = timeouts.restartTimeout().toMillis();
     }
 
     /** Returns the deadline for the next call to {@link #tick}. */
@@ -174,7 +163,7 @@ class FailureDetector {
             peer.aliveAt =
                     Math.min(
                             peer.aliveAt,
-                            clock.now() - FAILURE_TIMEOUT_MILLIS + REPORTED_FAILURE_TIMEOUT_MILLIS);
+                            clock.now() - silenceTimeoutMillis + REPORTED_FAILURE_TIMEOUT_MILLIS);
         }
         return isNew;
     }
@@ -342,8 +331,8 @@ class FailureDetector {
 
     private boolean hasTimedOut(ProbeTarget peer) {
         long now = clock.now();
-        return now - Math.max(peer.aliveAt, peer.refusedAt) >= FAILURE_TIMEOUT_MILLIS
-                || now - peer.aliveAt >= RESTART_TIMEOUT_MILLIS;
+        return now - Math.max(peer.aliveAt, peer.refusedAt) >= silenceTimeoutMillis
+                || now - peer.aliveAt >= restartTimeoutMillis;
     }
 
     /**

@@ -14,6 +14,7 @@ import org.slf4j.event.Level;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.protocol.Datagram.Kind;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
@@ -66,7 +67,7 @@ public class MembershipProtocol {
     private final LocalNode node;
     private final LocalClock clock;
     private final MemberTable table;
-    private final NameConflictResolver nameConflict = new NameConflictResolver();
+    private final NameConflictResolver nameConflict;
     private final FailureDetector detector;
     private final Dissemination dissemination;
     private final Displacements displacements;
@@ -128,13 +129,15 @@ public class MembershipProtocol {
             MemberRecord self,
             MemberTable table,
             JoinPolicy joinPolicy,
+            FailureTimeouts timeouts,
             RandomGenerator random,
             long time) {
         this.clock = new LocalClock(time);
         this.node = new LocalNode(self, clock, table, random);
         this.table = table;
         this.joinPolicy = joinPolicy;
-        this.detector = new FailureDetector(node);
+        this.nameConflict = new NameConflictResolver(timeouts);
+        this.detector = new FailureDetector(node, timeouts);
         this.dissemination = new Dissemination(node, detector);
         this.displacements = new Displacements(node);
         duplicates = new DuplicateLogger(node);

@@ -1,6 +1,7 @@
 package registry.agent.gossip.protocol;
 
 import registry.agent.gossip.member.MemberRecord;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 
 /**
@@ -12,8 +13,8 @@ import registry.common.identity.MembershipView;
  *       startup, because the reporter may not know yet that the name's holder has exited.
  *   <li>A <em>claim</em> is a direct message from a process that has the same name or node ID, a
  *       different address, and {@linkplain #hasPrecedence precedence}. If claims continue for
- *       {@link #CONFLICT_TIMEOUT_MILLIS}, this node must stop, unless the cluster has already
- *       accepted it.
+ *       {@link #CLAIM_TIMEOUT_MILLIS}, this node must stop, unless the cluster has already accepted
+ *       it.
  * </ul>
  *
  * <p>All times are in milliseconds. This class is not thread-safe.
@@ -29,14 +30,12 @@ final class NameConflictResolver {
 
     /**
      * How long another process must keep claiming this node's name or ID before this node stops. A
-     * node that the cluster has already accepted keeps running. This timeout also limits how long
-     * conflict reports can delay startup. It is longer than the time that the failure detector
-     * needs to mark a silent process as failed.
+     * node that the cluster has already accepted keeps running.
      */
-    private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
+    private static final long CLAIM_TIMEOUT_MILLIS = 8_000;
 
-    private final Dispute reports = new Dispute();
-    private final Dispute claims = new Dispute();
+    private final Dispute reports;
+    private final Dispute claims = new Dispute(CLAIM_TIMEOUT_MILLIS);
     private boolean receivedMembers;
     private long metOthersAt;
     private boolean metOthers;
@@ -49,8 +48,13 @@ final class NameConflictResolver {
     private static final class Dispute {
         static final long NEVER = Long.MIN_VALUE / 2;
 
+        private final long timeoutMillis;
         private long since;
         private long last = NEVER;
+
+        Dispute(long timeoutMillis) {
+            this.timeoutMillis = timeoutMillis;
+        }
 
         void add(long now) {
             if (!isActive(now)) {
@@ -68,8 +72,12 @@ final class NameConflictResolver {
         }
 
         long timeoutAt() {
-            return since + CONFLICT_TIMEOUT_MILLIS + 1;
+            return since + timeoutMillis + 1;
         }
+    }
+
+    NameConflictResolver(FailureTimeouts timeouts) {
+        reports = new Dispute(timeouts.nameHolderTimeout().toMillis());
     }
 
     /**
@@ -108,15 +116,15 @@ final class NameConflictResolver {
 
     /**
      * Records that this node currently has neighbors. The node counts as accepted by the cluster
-     * 10.5 seconds after it first had neighbors, unless another process is claiming its name or ID.
-     * An accepted node keeps running if a name conflict occurs.
+     * once a paused holder of its name or ID has had time to resume (10.5 seconds by default),
+     * unless a claim is active. An accepted node keeps running if a name conflict occurs.
      */
     void onNeighborsPresent(long now) {
         if (!metOthers) {
             metOthers = true;
             metOthersAt = now;
         }
-        if (now - metOthersAt > CONFLICT_TIMEOUT_MILLIS + QUIET_PERIOD_MILLIS
+        if (now - metOthersAt > reports.timeoutMillis + QUIET_PERIOD_MILLIS
                 && !claims.isActive(now)) {
             accepted = true;
         }
@@ -140,8 +148,8 @@ final class NameConflictResolver {
 
     /**
      * Records that another member has reported a different process with this node's name or ID.
-     * Startup is then delayed for at most {@link #CONFLICT_TIMEOUT_MILLIS}. The delay ends earlier
-     * if the reports stop or if a connection to the other process is refused.
+     * Startup is then delayed for at most {@link FailureTimeouts#nameHolderTimeout}. The delay ends
+     * earlier if the reports stop or if a connection to the other process is refused.
      */
     void onConflictReported(long now) {
         reports.add(now);
@@ -176,7 +184,7 @@ final class NameConflictResolver {
     /**
      * Returns the time at which startup may continue unless more evidence arrives. A claim blocks
      * startup for as long as it is repeated. A report may be outdated, so it blocks startup for at
-     * most {@link #CONFLICT_TIMEOUT_MILLIS}.
+     * most {@link FailureTimeouts#nameHolderTimeout}.
      *
      * @param expectsOthers whether other members may exist. If true, startup also waits up to one
      *     second to receive their member records.

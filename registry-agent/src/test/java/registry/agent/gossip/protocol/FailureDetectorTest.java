@@ -13,6 +13,7 @@ import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.member.TestRecords;
 import registry.agent.gossip.protocol.Datagram.Kind;
+import registry.common.identity.FailureTimeouts;
 
 /** Tests the monitoring of one neighbor. All times are in milliseconds since monitoring began. */
 class FailureDetectorTest {
@@ -23,7 +24,7 @@ class FailureDetectorTest {
     private final LocalClock clock = new LocalClock(START);
     private final LocalNode node =
             new LocalNode(self, clock, new MemberTable(60_000, 60_000), new Random(1));
-    private final FailureDetector detector = new FailureDetector(node);
+    private final FailureDetector detector = new FailureDetector(node, FailureTimeouts.DEFAULT);
 
     private final List<Integer> udpPings = new ArrayList<>();
     private final List<Integer> tcpPings = new ArrayList<>();

@@ -17,6 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.member.TestRecords;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /** Tests when a node sends join requests, and when it stops waiting for its cluster. */
@@ -43,7 +44,9 @@ class JoinerTest {
     private void start(int retrySeconds, int retryMax) {
         var policy = new JoinPolicy(Duration.ofSeconds(retrySeconds), retryMax, false);
         var table = new MemberTable(60_000, 60_000);
-        protocol = new MembershipProtocol(SELF, table, policy, new Random(1), 0);
+        protocol =
+                new MembershipProtocol(
+                        SELF, table, policy, FailureTimeouts.DEFAULT, new Random(1), 0);
         step(new ProtocolEvent.Tick(0));
     }
 

@@ -25,6 +25,7 @@ import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.member.TestRecords;
 import registry.agent.gossip.protocol.Datagram.Kind;
 import registry.api.json.Json;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /** Tests of individual protocol steps. {@link SimulationTest} covers whole clusters. */
@@ -39,6 +40,7 @@ class MembershipProtocolTest {
                         self,
                         new MemberTable(60_000, 60_000),
                         new JoinPolicy(Duration.ofSeconds(30), 0, false),
+                        FailureTimeouts.DEFAULT,
                         new Random(1),
                         0);
         protocol.step(0, new ProtocolEvent.Tick(0));
@@ -155,7 +157,12 @@ class MembershipProtocolTest {
         var policy = new JoinPolicy(Duration.ofSeconds(30), 0, isEstablished);
         var protocol =
                 new MembershipProtocol(
-                        self, new MemberTable(60_000, 60_000), policy, new Random(1), 0);
+                        self,
+                        new MemberTable(60_000, 60_000),
+                        policy,
+                        FailureTimeouts.DEFAULT,
+                        new Random(1),
+                        0);
         MemberRecord older =
                 TestRecords.forge(
                         member(isClone ? "n1" : "n2", 8302),

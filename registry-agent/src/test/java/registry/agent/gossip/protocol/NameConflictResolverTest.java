@@ -5,9 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import registry.common.identity.FailureTimeouts;
 
 class NameConflictResolverTest {
-    private final NameConflictResolver resolver = new NameConflictResolver();
+    private final NameConflictResolver resolver = new NameConflictResolver(FailureTimeouts.DEFAULT);
     private long now = 1_000;
 
     private void everyHalfSecond(int seconds, Runnable action) {

@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
@@ -104,6 +105,9 @@ final class Simulation {
 
         /** The value of {@link JoinPolicy#isEstablished} for the next process. */
         boolean isEstablished;
+
+        /** The timeouts of the next process. */
+        FailureTimeouts timeouts = FailureTimeouts.DEFAULT;
 
         @Nullable Process process;
         boolean on = true;
@@ -198,7 +202,10 @@ final class Simulation {
                             now);
             var nodeRandom = new Random(random.nextLong());
             var policy = new JoinPolicy(retryInterval, 0, machine.isEstablished);
-            inbox = new Inbox(new MembershipProtocol(self, table, policy, nodeRandom, now));
+            inbox =
+                    new Inbox(
+                            new MembershipProtocol(
+                                    self, table, policy, machine.timeouts, nodeRandom, now));
             processes.put(id, this);
         }
 

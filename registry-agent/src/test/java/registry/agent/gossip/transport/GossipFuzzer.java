@@ -25,6 +25,7 @@ import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.api.json.Json;
 import registry.common.encryption.DatagramCipher;
 import registry.common.encryption.Keyring;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 
 /**
@@ -84,7 +85,9 @@ public final class GossipFuzzer {
         }
         var table = new MemberTable(60_000, 60_000);
         var policy = new JoinPolicy(Duration.ofSeconds(30), 0, false);
-        var protocol = new MembershipProtocol(SELF, table, policy, new Random(1), 0);
+        var protocol =
+                new MembershipProtocol(
+                        SELF, table, policy, FailureTimeouts.DEFAULT, new Random(1), 0);
         protocol.step(0, new ProtocolEvent.Tick(0));
         protocol.step(1, new ProtocolEvent.Message(PEER.process(), GossipMessage.hello(PEER, 2)));
         encode(protocol.step(2, input));

@@ -28,6 +28,7 @@ import registry.agent.gossip.protocol.JoinPolicy;
 import registry.agent.gossip.protocol.MembershipProtocol;
 import registry.agent.gossip.protocol.ProtocolAction;
 import registry.agent.gossip.protocol.ProtocolEvent;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /** Tests that an event loop with a long backlog still proves to its neighbor that it is alive. */
@@ -63,6 +64,7 @@ class GossipOverloadTest {
                         busy.withState(State.STARTING, 0),
                         table,
                         new JoinPolicy(Duration.ofSeconds(30), 0, false),
+                        FailureTimeouts.DEFAULT,
                         new Random(1),
                         GossipEventLoop.now());
         var loop = new GossipEventLoop(busyConfig, protocol, this::handleSlowly);
