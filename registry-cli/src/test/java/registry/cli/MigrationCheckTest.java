@@ -67,6 +67,10 @@ class MigrationCheckTest {
                     retry_join = ["provider=azure"]  | ''                          | Rejected  | use exec=
                     retry_join = ["provider=gce tag_value=a credentials_file=b"] | '' | Rejected | credentials_file
                     ''                               | -retry-join=exec=false      | Unchecked | exec=false
+                    gossip_lan { suspicion_mult = 6 } | ''                         | Supported | gossip_lan.suspicion_mult
+                    gossip_lan { gossip_nodes = 5 }  | ''                          | Ignored   | gossip_lan.gossip_nodes
+                    gossip_lan { probe_interval = "soon" } | ''                    | Rejected  | gossip_lan.probe_interval
+                    gossip_lan { suspicion_mult = 1.5 }    | ''                    | Rejected  | gossip_lan.suspicion_mult: 1.5, expected an integer
                     enable_syslog = true             | ''                          | Warnings  | enable_syslog has no effect
                     limits { rpc_rate = 5 }          | ''                          | Warnings  | not rate limited
                     connect { enabled = true }       | ''                          | Unchecked | connectAware

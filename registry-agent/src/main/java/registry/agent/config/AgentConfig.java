@@ -82,6 +82,7 @@ public record AgentConfig(
                     builder.rpcPort = ports.server;
                     builder.options = server;
                     builder.reconnectTimeout = gossip.reconnectTimeout;
+                    builder.failureTimeouts = gossip.failureTimeouts;
                     builder.acl =
                             wan.primary.isEmpty() ? aclConfig : aclConfig.withInitialManagement("");
                     builder.limits = http.limits.requests().bodies();

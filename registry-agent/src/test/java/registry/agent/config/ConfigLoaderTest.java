@@ -21,6 +21,7 @@ import registry.agent.token.AgentTokenType;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.common.acl.DefaultPolicy;
+import registry.common.identity.FailureTimeouts;
 import registry.common.net.HostPort;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
@@ -566,6 +567,30 @@ class ConfigLoaderTest {
         assertThat(config.http().limits().txnMaxReqLen()).isEqualTo(1048576);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "'', 5000, false",
+        "probe_interval=`5s` suspicion_mult=6, 35000, false",
+        "probe_interval=`1500ms`, 7500, false",
+        "suspicion_mult=5, 6000, false",
+        "probe_interval=`100ms`, 5000, false",
+        "probe_interval=`0s` suspicion_mult=0, 5000, false",
+        "probe_timeout=`9s` gossip_interval=`9s` gossip_nodes=9 retransmit_mult=9, 5000, false",
+        "probe_interval=`24s`, 120000, false",
+        "probe_interval=`24001ms`, 120000, true",
+        "probe_interval=`2000000h` suspicion_mult=9223372036854775807, 120000, true"
+    })
+    void derivesToleratedPauseFromGossipLan(String keys, long millis, boolean warns) {
+        LoadedConfig loaded =
+                sources.file("z.hcl", "gossip_lan {" + keys.replace('`', '"') + "}").load();
+
+        var expected = new FailureTimeouts(Duration.ofMillis(millis));
+        assertThat(loaded.config().gossip().failureTimeouts()).isEqualTo(expected);
+        assertThat(loaded.config().serverConfig(directory, "id", false).failureTimeouts())
+                .isEqualTo(expected);
+        assertThat(loaded.warnings().toString().contains("limited to 2m0s")).isEqualTo(warns);
+    }
+
     // The following tests cover script checks and file permissions.
 
     /**
@@ -642,6 +667,8 @@ class ConfigLoaderTest {
                 "{\"node_meta\": {\"consul-x\": \"y\"}} | node_meta invalid: Couldn't load metadata pair ('consul-x', 'y'): Key prefix 'consul-' is reserved for internal use",
                 "{\"performance\": {\"raft_multiplier\": 11}} | performance.raft_multiplier cannot be 11. Must be between 1 and 10",
                 "{\"reconnect_timeout\": \"10ms\"} | reconnect_timeout must be >= 1s, is 10ms",
+                "{\"gossip_lan\": {\"probe_interval\": \"-1s\"}} | gossip_lan.probe_interval must be >= 0s, is -1s",
+                "{\"gossip_lan\": {\"suspicion_mult\": -1}} | gossip_lan.suspicion_mult cannot be -1. Must be at least 0",
                 "{\"session_ttl_min\": \"999ms\"} | session_ttl_min must be >= 1s, is 999ms",
                 "{\"log_level\": \"loud\"} | Invalid log level: loud. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR",
                 "{\"check_output_max_size\": 0} | check_output_max_size must be at least 1; set discard_check_output to store no output",

@@ -3,8 +3,8 @@ package registry.common.identity;
 import java.time.Duration;
 
 /**
- * The timeouts that depend on how long a node may be unreachable without failing. Each is the
- * tolerated pause plus a fixed margin, so their order is the same for every pause.
+ * The timeouts that depend on how long a node may be unreachable without failing. Each differs from
+ * the tolerated pause by a fixed margin, so their order never changes.
  *
  * @param toleratedPause the longest outage that must not fail a node, as set by {@code gossip_lan}
  */
@@ -33,5 +33,27 @@ public record FailureTimeouts(Duration toleratedPause) {
      */
     public Duration nameHolderTimeout() {
         return toleratedPause.plusSeconds(3);
+    }
+
+    /**
+     * Returns how long a starting agent believes a report that its name is taken. It polls random
+     * members for new reports, and can pick members that are paused too.
+     */
+    public Duration nameReportTtl() {
+        return toleratedPause.minusMillis(2_500);
+    }
+
+    /** Returns how long the leader's direct probes, one per second, may get no response. */
+    public Duration directProbeTimeout() {
+        return toleratedPause.plusSeconds(1);
+    }
+
+    /**
+     * Returns the time in which a client agent must follow a snapshot that was restored into a new
+     * cluster. The agent may start to look for new servers only after its old ones have failed.
+     * This is the longest of the timeouts.
+     */
+    public Duration otherClusterTimeout() {
+        return toleratedPause.plusSeconds(55);
     }
 }

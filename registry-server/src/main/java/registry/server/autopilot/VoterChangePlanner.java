@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 import registry.api.AutopilotConfig;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 import registry.server.raft.MemberChange;
 
@@ -34,9 +35,10 @@ import registry.server.raft.MemberChange;
  * </ol>
  *
  * <p>A voter is <em>dead</em> if it is not alive in gossip and has stopped responding to the
- * leader. It must have been unresponsive for 10 seconds or the server stabilization time, whichever
- * is longer. No voter counts as dead if {@code cleanup_dead_servers} is disabled. Rules 2, 3 and 5
- * remove a voter only if the remaining responsive voters form a quorum.
+ * leader. It must have been unresponsive for the {@linkplain FailureTimeouts#restartTimeout restart
+ * timeout} or the server stabilization time, whichever is longer. No voter counts as dead if {@code
+ * cleanup_dead_servers} is disabled. Rules 2, 3 and 5 remove a voter only if the remaining
+ * responsive voters form a quorum.
  *
  * @param self the leader's Raft ID
  * @param aliveVoters the voters that respond to the leader
@@ -53,13 +55,8 @@ public record VoterChangePlanner(
         Map<String, Duration> sinceLastContact,
         Set<String> learners,
         Map<String, Duration> ready,
-        AutopilotConfig autopilot) {
-    /**
-     * The minimum time without contact before a voter counts as dead. It is long enough for an
-     * agent to restart without being removed.
-     */
-    private static final Duration MIN_DEAD_VOTER_TIMEOUT = Duration.ofSeconds(10);
-
+        AutopilotConfig autopilot,
+        FailureTimeouts timeouts) {
     /**
      * The minimum number of voters that must remain when a dead voter is removed without a
      * replacement.
@@ -200,7 +197,7 @@ public record VoterChangePlanner(
 
     private boolean hasTimedOut(String voter) {
         Duration elapsed = timeSinceContact(voter);
-        return elapsed.compareTo(MIN_DEAD_VOTER_TIMEOUT) >= 0
+        return elapsed.compareTo(timeouts.restartTimeout()) >= 0
                 && elapsed.compareTo(autopilot.serverStabilizationTime()) >= 0;
     }
 

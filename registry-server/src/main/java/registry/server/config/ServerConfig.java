@@ -6,6 +6,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import registry.api.AutopilotConfig;
 import registry.api.HealthCheckDefinition;
+import registry.common.identity.FailureTimeouts;
 import registry.rpc.BodyLimits;
 
 /**
@@ -26,6 +27,7 @@ public record ServerConfig(
         int rpcPort,
         Options options,
         Duration reconnectTimeout,
+        FailureTimeouts failureTimeouts,
         AclConfig acl,
         BodyLimits limits,
         Function<HealthCheckDefinition, String> typeOf) {
@@ -45,6 +47,7 @@ public record ServerConfig(
                 builder.rpcPort,
                 builder.options,
                 builder.reconnectTimeout,
+                builder.failureTimeouts,
                 builder.acl,
                 builder.limits,
                 builder.typeOf);
@@ -59,6 +62,7 @@ public record ServerConfig(
         public int rpcPort = 8300;
         public Options options = Options.of(_ -> {});
         public Duration reconnectTimeout = Duration.ofHours(72);
+        public FailureTimeouts failureTimeouts = FailureTimeouts.DEFAULT;
         public AclConfig acl = AclConfig.OFF;
         public BodyLimits limits = BodyLimits.DEFAULT;
         public Function<HealthCheckDefinition, String> typeOf = _ -> "";

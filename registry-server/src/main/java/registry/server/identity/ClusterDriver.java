@@ -286,6 +286,7 @@ final class ClusterDriver implements AutoCloseable {
                         config.dataDir().toString(),
                         config.options().bootstrapExpect(),
                         autopilot,
+                        config.failureTimeouts(),
                         stateMachine.supportedFeatureLevel(),
                         new ServerStatus.Resources(
                                 storage.isStalled(),

@@ -12,6 +12,7 @@ import registry.api.AutopilotConfig;
 import registry.common.identity.BootstrapVote;
 import registry.common.identity.ClusterNotes;
 import registry.common.identity.ClusterNotes.Server;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.identity.ServerStatus;
 import registry.common.identity.ServerStatus.Phase;
@@ -46,6 +47,7 @@ record ClusterView(
             String dataDir,
             int expect,
             AutopilotConfig autopilot,
+            FailureTimeouts failureTimeouts,
             int supportedFeatureLevel,
             ServerStatus.Resources resources,
             List<String> removed) {}

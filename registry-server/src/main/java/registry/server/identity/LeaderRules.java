@@ -62,7 +62,8 @@ final class LeaderRules {
                                 leadership.sinceLastContact(),
                                 new TreeSet<>(raft.learners()),
                                 leadership.ready(),
-                                view.local().autopilot())
+                                view.local().autopilot(),
+                                view.local().failureTimeouts())
                         .next(
                                 candidates(view, raft, leadership),
                                 (raftId, name) ->

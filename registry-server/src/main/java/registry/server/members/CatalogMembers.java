@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.Node;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.Peer;
 import registry.common.limit.LogRateLimiter;
@@ -43,7 +44,7 @@ import registry.server.state.StateView;
  *
  * <p>Rules 1 and 4 report a live member as left or failed only after {@link #CONFIRMATION_DELAY},
  * so that the real member can refute a forged record. Under rule 1, a client agent has {@link
- * NodeProber#OTHER_CLUSTER_TIMEOUT} instead. Only leader tasks call {@link #all}.
+ * FailureTimeouts#otherClusterTimeout} instead. Only leader tasks call {@link #all}.
  */
 public final class CatalogMembers implements MembershipView {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
@@ -55,6 +56,7 @@ public final class CatalogMembers implements MembershipView {
     private final StateStore store;
     private final ClusterMembers cluster;
     private final AclConfig acl;
+    private final FailureTimeouts timeouts;
     private final Clock clock;
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
 
@@ -69,11 +71,13 @@ public final class CatalogMembers implements MembershipView {
             StateStore store,
             Consensus consensus,
             AclConfig acl,
+            FailureTimeouts timeouts,
             Clock clock) {
         this.gossip = gossip;
         this.store = store;
         this.cluster = new ClusterMembers(consensus);
         this.acl = acl;
+        this.timeouts = timeouts;
         this.clock = clock;
     }
 
@@ -127,7 +131,7 @@ public final class CatalogMembers implements MembershipView {
                     Duration delay =
                             member.server() || isNewInstallation(catalog, node, member)
                                     ? CONFIRMATION_DELAY
-                                    : NodeProber.OTHER_CLUSTER_TIMEOUT;
+                                    : timeouts.otherClusterTimeout();
                     view.add(after(delay, member, departed, conflicts));
                 }
             } else if (seesOtherCluster && member.clusterId().isEmpty()) {

@@ -26,6 +26,7 @@ public final class MemberHealthFeature implements Feature {
                         server.store(),
                         server.consensus(),
                         config.acl(),
+                        config.failureTimeouts(),
                         server.clock());
         var reconciler =
                 new SerfHealthReconciler(
@@ -35,6 +36,7 @@ public final class MemberHealthFeature implements Feature {
                         members,
                         config.nodeName(),
                         config.reconnectTimeout(),
+                        config.failureTimeouts(),
                         server.clock());
         return List.of(new LeaderTask("members", term -> members.limitDelay(reconciler.run(term))));
     }

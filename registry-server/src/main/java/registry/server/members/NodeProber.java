@@ -8,6 +8,7 @@ import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.Node;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.task.Clock;
 import registry.server.state.Keys;
@@ -21,20 +22,10 @@ import registry.server.state.Keys;
  */
 final class NodeProber {
     private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
-
-    // These timeouts define how long probes must keep failing before a node counts as failed. They
-    // approximately match the timeouts of the gossip failure detector.
-    private static final Duration NOT_FOUND_TIMEOUT = Duration.ofSeconds(6);
-    private static final Duration AGENT_DOWN_TIMEOUT = Duration.ofSeconds(10);
-
-    /**
-     * The time in which a client agent must follow a snapshot that was restored into this cluster.
-     */
-    static final Duration OTHER_CLUSTER_TIMEOUT = Duration.ofMinutes(1);
-
     private static final int MAX_CONCURRENT_PROBES = 512;
 
     private final Function<Node, ProbeResult> sendProbe;
+    private final FailureTimeouts timeouts;
     private final Clock clock;
     private final Semaphore slots = new Semaphore(MAX_CONCURRENT_PROBES);
     private Map<String, Target> previousRound = new HashMap<>();
@@ -62,8 +53,9 @@ final class NodeProber {
         }
     }
 
-    NodeProber(Function<Node, ProbeResult> sendProbe, Clock clock) {
+    NodeProber(Function<Node, ProbeResult> sendProbe, FailureTimeouts timeouts, Clock clock) {
         this.sendProbe = sendProbe;
+        this.timeouts = timeouts;
         this.clock = clock;
     }
 
@@ -84,10 +76,10 @@ final class NodeProber {
         Target target = poll(node);
         Duration timeout =
                 target.lastResult == ProbeResult.AGENT_DOWN
-                        ? AGENT_DOWN_TIMEOUT
-                        : NOT_FOUND_TIMEOUT;
+                        ? timeouts.restartTimeout()
+                        : timeouts.directProbeTimeout();
         if (target.wasInOtherCluster) {
-            timeout = OTHER_CLUSTER_TIMEOUT;
+            timeout = timeouts.otherClusterTimeout();
         }
         return target.isFailing() && target.lastFailure - target.firstFailure >= timeout.toNanos();
     }

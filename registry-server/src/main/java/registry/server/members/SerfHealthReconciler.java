@@ -21,6 +21,7 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.compat.ConsulVersion;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.Peer;
 import registry.common.task.Clock;
@@ -111,6 +112,7 @@ public final class SerfHealthReconciler {
     private final CatalogMembers members;
     private final String self;
     private final Duration reconnectTimeout;
+    private final FailureTimeouts timeouts;
     private final Clock clock;
     private final Map<String, Long> unknownSince = new HashMap<>();
 
@@ -144,12 +146,14 @@ public final class SerfHealthReconciler {
             CatalogMembers members,
             String self,
             Duration reconnectTimeout,
+            FailureTimeouts timeouts,
             Clock clock) {
         this.store = store;
         this.catalog = catalog;
         this.members = members;
         this.self = Keys.fold(self);
         this.reconnectTimeout = reconnectTimeout;
+        this.timeouts = timeouts;
         this.clock = clock;
         this.prober =
                 new NodeProber(
@@ -159,6 +163,7 @@ public final class SerfHealthReconciler {
                                         Objects.requireNonNullElse(
                                                 AclTables.boundTo(store.current(), node.node()),
                                                 "")),
+                        timeouts,
                         clock);
     }
 
@@ -411,7 +416,7 @@ public final class SerfHealthReconciler {
             long since = unknownSince.computeIfAbsent(node, first -> now);
             Duration unknownFor = Duration.ofNanos(now - since);
             boolean imported = state.index(IndexKeys.awaited(node)) != 0;
-            if (unknownFor.compareTo(imported ? IMPORTED_NODE_TIMEOUT : reconnectTimeout) >= 0) {
+            if (unknownFor.compareTo(imported ? IMPORTED_NODE_TIMEOUT : reapTimeout(node)) >= 0) {
                 String reason = imported ? "import-timeout" : "reaped";
                 runLoggingRejection(node, () -> deregister(node, reason));
             } else if (!imported) {
@@ -421,6 +426,18 @@ public final class SerfHealthReconciler {
             }
         }
         registerAll(batch);
+    }
+
+    /**
+     * Returns the time after which an unknown node is deregistered. A node that is not critical may
+     * only be paused, so a short {@code reconnect_timeout} must not preempt its probes.
+     */
+    private Duration reapTimeout(String name) {
+        Duration longestProbeTimeout = timeouts.otherClusterTimeout();
+        return reconnectTimeout.compareTo(longestProbeTimeout) < 0
+                        && nodeUnlessCritical(name) != null
+                ? longestProbeTimeout
+                : reconnectTimeout;
     }
 
     /**

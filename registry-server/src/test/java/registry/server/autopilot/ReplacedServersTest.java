@@ -13,6 +13,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 import registry.server.raft.MemberChange;
 
@@ -106,7 +107,8 @@ class ReplacedServersTest {
                         sinceLastContact,
                         learners,
                         ready,
-                        config)
+                        config,
+                        FailureTimeouts.DEFAULT)
                 .next(members, String::equals);
     }
 

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import registry.api.AutopilotConfig;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 import registry.server.raft.MemberChange;
 import registry.server.raft.MemberChange.AddLearner;
@@ -42,6 +43,7 @@ class VoterChangePlannerTest {
         private final Map<String, Duration> ready = new HashMap<>();
         private final Set<String> leavers = new HashSet<>();
         private AutopilotConfig autopilot = AutopilotConfig.DEFAULT;
+        private FailureTimeouts timeouts = FailureTimeouts.DEFAULT;
 
         Group(Set<String> voters) {
             this.voters = voters;
@@ -84,7 +86,8 @@ class VoterChangePlannerTest {
                     sinceLastContact,
                     learners,
                     ready,
-                    autopilot);
+                    autopilot,
+                    timeouts);
         }
 
         /**
@@ -135,6 +138,19 @@ class VoterChangePlannerTest {
                                 .autopilot(true, 5, STABLE)
                                 .next())
                 .containsExactly(new AddVoter("f1"), new RemoveVoter("e1"));
+    }
+
+    @Test
+    void replacementWaitsUntilVoterCanNoLongerBePaused() {
+        Group group = new Group(ABC).ready("d1", STABLE);
+        group.timeouts = new FailureTimeouts(Duration.ofSeconds(35));
+
+        group.unresponsive("c1", Duration.ofMillis(39_999));
+        assertThat(group.next("c1")).isEmpty();
+        assertThat(group.next()).isEmpty();
+
+        group.unresponsive("c1", Duration.ofSeconds(40));
+        assertThat(group.next()).containsExactly(new AddVoter("d1"), new RemoveVoter("c1"));
     }
 
     /**

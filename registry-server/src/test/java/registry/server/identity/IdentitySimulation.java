@@ -19,6 +19,7 @@ import registry.api.AutopilotConfig;
 import registry.common.identity.ClusterNotes;
 import registry.common.identity.ClusterSelector;
 import registry.common.identity.ClusterSelector.Selection;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.identity.Recovery;
 import registry.common.identity.ServerStatus;
@@ -282,6 +283,7 @@ final class IdentitySimulation {
                         "/data",
                         host.expect,
                         AutopilotConfig.DEFAULT,
+                        FailureTimeouts.DEFAULT,
                         1,
                         RESOURCES,
                         process.timers.removed(now)),

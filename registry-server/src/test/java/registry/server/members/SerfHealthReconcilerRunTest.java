@@ -10,6 +10,7 @@ import static registry.server.TestServer.RECONNECT_TIMEOUT;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,6 +22,7 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.common.acl.DefaultPolicy;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.os.HeapMonitor;
@@ -60,6 +62,10 @@ class SerfHealthReconcilerRunTest {
 
     @BeforeEach
     void startTermWithLiveMember() {
+        startTerm(FailureTimeouts.DEFAULT, RECONNECT_TIMEOUT);
+    }
+
+    private void startTerm(FailureTimeouts timeouts, Duration reconnectTimeout) {
         var fsm =
                 new Fsm(
                         store,
@@ -69,9 +75,12 @@ class SerfHealthReconcilerRunTest {
                         Assertions::fail,
                         HeapMonitor.ofProcess());
         var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withTrustedMembers(true);
-        var members = new CatalogMembers(gossip, store, new LocalConsensus(fsm), acl, clock);
+        var consensus = new LocalConsensus(fsm);
+        consensus.setClusterId("ours");
+        var members = new CatalogMembers(gossip, store, consensus, acl, timeouts, clock);
         reconciler =
-                new SerfHealthReconciler(store, catalog, members, "n1", RECONNECT_TIMEOUT, clock);
+                new SerfHealthReconciler(
+                        store, catalog, members, "n1", reconnectTimeout, timeouts, clock);
         member("n2", 2, ALIVE);
         runAfter(Duration.ofDays(1));
     }
@@ -85,6 +94,46 @@ class SerfHealthReconcilerRunTest {
 
         assertThat(health("n2")).isEqualTo(expected);
         assertThat(gossip.probes("n2")).isEqualTo(probes);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "5, NOT_FOUND, 6", "5, AGENT_DOWN, 10", "5, OTHER_CLUSTER, 60",
+        "35, NOT_FOUND, 36", "35, AGENT_DOWN, 40", "120, OTHER_CLUSTER, 175"
+    })
+    void unknownNodeFailsWhenItsProbesTimeOut(int pause, ProbeResult result, int timeout) {
+        startTerm(new FailureTimeouts(Duration.ofSeconds(pause)), RECONNECT_TIMEOUT);
+        gossip.respondToProbes("n2", result);
+        gossip.forget("n2");
+        runEverySecond(timeout + 1);
+        assertThat(health("n2")).isEqualTo("passing");
+
+        runAfter(SECOND);
+        assertThat(health("n2")).isEqualTo("critical");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"NOT_FOUND, 36", "AGENT_DOWN, 40", "OTHER_CLUSTER, 90", "RUNNING, 90"})
+    void shortReconnectTimeoutDoesNotPreemptProbes(ProbeResult result, int timeout) {
+        startTerm(new FailureTimeouts(Duration.ofSeconds(35)), SECOND);
+        gossip.respondToProbes("n2", result);
+        gossip.forget("n2");
+        runEverySecond(timeout);
+        assertThat(health("n2")).isEqualTo("passing");
+
+        runEverySecond(3);
+        assertThat(health("n2")).isEqualTo("absent");
+    }
+
+    @Test
+    void toleratedPauseGivesMemberOfAnotherClusterLongerToFollowRestore() {
+        startTerm(new FailureTimeouts(Duration.ofSeconds(35)), RECONNECT_TIMEOUT);
+        gossip.put("n2", "10.0.0.2", 0, ALIVE, id(2), Map.of(MembershipView.CLUSTER_ID, "theirs"));
+        runEverySecond(90);
+        assertThat(health("n2")).isEqualTo("passing");
+
+        runAfter(SECOND);
+        assertThat(health("n2")).isEqualTo("absent");
     }
 
     @Test

@@ -7,7 +7,6 @@ import static registry.api.HealthSummary.State.HEALTHY;
 import static registry.api.HealthSummary.State.MAINTENANCE;
 import static registry.api.HealthSummary.State.UNKNOWN;
 
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -20,7 +19,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HaproxyReport.Difference;
 import registry.api.HealthCheck;
@@ -53,9 +51,6 @@ final class HealthEvaluator {
      * only if the request names it, because {@link Servers} already covers the servers' health.
      */
     private static final String CONSUL_SERVICE = "consul";
-
-    /** The minimum time for which an agent is unreachable before gossip marks it as failed. */
-    static final Duration MIN_FAILURE_DETECTION_DELAY = Duration.ofSeconds(5);
 
     private final State state;
     private final Observations observed;
@@ -411,7 +406,7 @@ final class HealthEvaluator {
                                 .withAdvice(HealthMessages.advice(worst))
                                 .withSince(
                                         condition == CheckSeverity.UNREACHABLE
-                                                ? unreachableSince(worst)
+                                                ? observed.unreachableSince(worst)
                                                 : worst.since())
                                 .withCauses(List.of(checks.cause(worst, List.of())));
         if (worst != null && condition != CheckSeverity.MAINTENANCE) {
@@ -452,13 +447,5 @@ final class HealthEvaluator {
             case MAINTENANCE -> Kind.NODE_MAINTENANCE;
             default -> Kind.NODE_CHECK;
         };
-    }
-
-    /** Returns the latest time at which a failed node can have become unreachable. */
-    static @Nullable Instant unreachableSince(HealthCheck serfHealth) {
-        Instant detected = serfHealth.since();
-        return detected == null || detected.isBefore(Instant.EPOCH)
-                ? detected
-                : detected.minus(MIN_FAILURE_DETECTION_DELAY);
     }
 }

@@ -16,6 +16,7 @@ import registry.api.HealthSummary.Problem;
 import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.server.catalog.CatalogTable;
@@ -36,6 +37,7 @@ final class HealthSummarizer {
     private final Supplier<List<Problem>> otherProblems;
     private final HeapAdmission heapAdmission;
     private final LongSupplier clusterTime;
+    private final FailureTimeouts timeouts;
     private final Clock clock;
 
     private volatile boolean hasEvaluatedAsLeader;
@@ -62,6 +64,7 @@ final class HealthSummarizer {
             Supplier<List<Problem>> otherProblems,
             HeapAdmission heapAdmission,
             LongSupplier clusterTime,
+            FailureTimeouts timeouts,
             Clock clock) {
         this.store = store;
         this.consensus = consensus;
@@ -70,6 +73,7 @@ final class HealthSummarizer {
         this.otherProblems = otherProblems;
         this.heapAdmission = heapAdmission;
         this.clusterTime = clusterTime;
+        this.timeouts = timeouts;
         this.clock = clock;
     }
 
@@ -97,7 +101,8 @@ final class HealthSummarizer {
                                         caller.allows(Permission.read(Resource.NODE, name))),
                         unreachableHosts,
                         session -> lastRenewal(session, now),
-                        mayReportAbsence);
+                        mayReportAbsence,
+                        timeouts);
         return new HealthEvaluator(state, observed, service);
     }
 

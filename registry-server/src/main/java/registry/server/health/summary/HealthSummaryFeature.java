@@ -49,6 +49,7 @@ public final class HealthSummaryFeature implements Feature {
                         server.members(),
                         server.config().nodeId(),
                         AutopilotFeature.healthMonitor(server),
+                        server.config().failureTimeouts(),
                         server.clock());
         var summarizer =
                 new HealthSummarizer(
@@ -59,6 +60,7 @@ public final class HealthSummaryFeature implements Feature {
                         () -> otherProblems(server),
                         server.heapAdmission(),
                         server.clusterTime(),
+                        server.config().failureTimeouts(),
                         server.clock());
         var recorder = new StateRecorder(server.internalProposer());
         return new Parts(

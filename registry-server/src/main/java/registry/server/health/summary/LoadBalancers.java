@@ -142,7 +142,7 @@ final class LoadBalancers {
                         report.wasServing() ? null : report.problemSince(),
                         removal == null ? null : removal.time(),
                         serfHealth != null && hasFailed
-                                ? HealthEvaluator.unreachableSince(serfHealth)
+                                ? observed.unreachableSince(serfHealth)
                                 : null);
         boolean isAgentGone = hasFailed || removal != null;
         if (!report.wasServing() || isHostGone || (report.stopped() && isAgentGone)) {

@@ -4,6 +4,9 @@ import java.time.Instant;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthCheck;
+import registry.common.identity.FailureTimeouts;
 
 /**
  * The inputs of the health summary that do not come from the caller's view of the state.
@@ -19,4 +22,13 @@ record Observations(
         Servers servers,
         Set<String> unreachableHosts,
         Function<String, Instant> lastRenewal,
-        Predicate<String> mayReportAbsence) {}
+        Predicate<String> mayReportAbsence,
+        FailureTimeouts timeouts) {
+    /** Estimates when a failed node became unreachable. */
+    @Nullable Instant unreachableSince(HealthCheck serfHealth) {
+        Instant detected = serfHealth.since();
+        return detected == null || detected.isBefore(Instant.EPOCH)
+                ? detected
+                : detected.minus(timeouts.toleratedPause());
+    }
+}

@@ -184,7 +184,7 @@ final class ServerProblems {
                                         new Advice("Start " + list + ", or check the network", "");
                                 case DISCONNECTED ->
                                         new Advice(
-                                                "Check that the server port (ports.server, default 8300) is open on "
+                                                "Check that the agent is running and the server port (ports.server, default 8300) is open on "
                                                         + list,
                                                 "");
                                 case DATA_LOST, UNHEALTHY ->

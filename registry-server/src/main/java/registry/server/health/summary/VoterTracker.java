@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
@@ -22,7 +23,9 @@ import registry.server.raft.Consensus;
 final class VoterTracker {
     /**
      * How long a live server must be unhealthy before the summary reports it. This grace period
-     * hides short delays, and gives gossip time to detect a server that has actually failed.
+     * hides short delays, and by default gives gossip time to detect a server that has actually
+     * failed. It does not grow with the tolerated pause, because a paused voter is missing from the
+     * quorum.
      */
     private static final Duration UNHEALTHY_GRACE_PERIOD = Duration.ofSeconds(12);
 
@@ -30,6 +33,7 @@ final class VoterTracker {
     private final MembershipView members;
     private final String selfId;
     private final AutopilotHealthMonitor autopilot;
+    private final FailureTimeouts timeouts;
     private final Clock clock;
 
     /** The voters that gossip did not list as alive when it was last checked, by name. */
@@ -44,11 +48,13 @@ final class VoterTracker {
             MembershipView members,
             String selfId,
             AutopilotHealthMonitor autopilot,
+            FailureTimeouts timeouts,
             Clock clock) {
         this.consensus = consensus;
         this.members = members;
         this.selfId = selfId;
         this.autopilot = autopilot;
+        this.timeouts = timeouts;
         this.clock = clock;
     }
 
@@ -135,7 +141,7 @@ final class VoterTracker {
                 boolean nameIsAlive = alive.containsValue(name);
                 Instant since =
                         previous == null
-                                ? clock.now().minus(HealthEvaluator.MIN_FAILURE_DETECTION_DELAY)
+                                ? clock.now().minus(timeouts.toleratedPause())
                                 : previous.since();
                 current.put(
                         name,

@@ -27,6 +27,7 @@ import registry.api.HealthSummary.Symptom;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
+import registry.common.identity.FailureTimeouts;
 import registry.common.task.Clock;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogOp;
@@ -51,6 +52,18 @@ class DisappearanceTest {
     private Duration elapsed = Duration.ZERO;
 
     private Duration renewalAge = Duration.ZERO;
+    private FailureTimeouts timeouts = FailureTimeouts.DEFAULT;
+
+    @Test
+    void failureOfNodeIsBackdatedByToleratedPause() {
+        register("a", "db", "passing");
+        setNode("a", "critical");
+        Instant byDefault = summary().problems().getFirst().since();
+
+        timeouts = new FailureTimeouts(Duration.ofSeconds(35));
+
+        assertThat(summary().problems().getFirst().since()).isEqualTo(byDefault.minusSeconds(30));
+    }
 
     @Test
     void serviceThatLeavesWithItsNodeIsDownUntilItReturns() {
@@ -449,7 +462,12 @@ class DisappearanceTest {
         return new HealthEvaluator(
                 test.state(),
                 new Observations(
-                        now(), servers, unreachableHosts, _ -> now().minus(renewalAge), _ -> true),
+                        now(),
+                        servers,
+                        unreachableHosts,
+                        _ -> now().minus(renewalAge),
+                        _ -> true,
+                        timeouts),
                 "");
     }
 

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.api.AutopilotConfig;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 import registry.common.task.VirtualClock;
 import registry.server.TestServer;
@@ -16,6 +17,8 @@ import registry.server.state.StateWatches;
 
 /** Tests how the health summary determines which voters are available. */
 class VoterTrackerTest {
+    private static final Duration PAUSE = Duration.ofSeconds(35);
+
     private final FakeConsensus consensus = new FakeConsensus();
     private final TestServer.FakeMembers members = new TestServer.FakeMembers();
     private final StateStore store = new StateStore(new StateWatches(_ -> {}));
@@ -23,7 +26,8 @@ class VoterTrackerTest {
     private final AutopilotHealthMonitor autopilot =
             new AutopilotHealthMonitor(store, consensus, members, AutopilotConfig.DEFAULT, clock);
     private final VoterTracker voters =
-            new VoterTracker(consensus, members, "s1", autopilot, clock);
+            new VoterTracker(
+                    consensus, members, "s1", autopilot, new FailureTimeouts(PAUSE), clock);
 
     @Test
     void reportsVoterAsSoonAsGossipMarksItFailed() {
@@ -36,6 +40,7 @@ class VoterTrackerTest {
 
         var unavailable = voters.servers().unavailable();
         assertThat(unavailable).containsOnlyKeys("s2");
+        assertThat(unavailable.get("s2").since()).isEqualTo(clock.now().minus(PAUSE));
         assertThat(voters.servers().unavailable())
                 .as("the start time of the failure does not move")
                 .isEqualTo(unavailable);

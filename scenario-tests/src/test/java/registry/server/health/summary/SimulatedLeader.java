@@ -13,6 +13,7 @@ import registry.api.HaproxyReports;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
+import registry.common.identity.FailureTimeouts;
 import registry.common.task.Clock;
 import registry.server.catalog.CatalogTable;
 import registry.server.fsm.Features;
@@ -116,6 +117,9 @@ public final class SimulatedLeader implements Proposer, Inventory {
                                 new Servers.Absent(Servers.Absence.UNREACHABLE, Instant.EPOCH)));
         var servers = new Servers(hasLeader, 3, unavailable, new TreeSet<>());
         return new HealthEvaluator(
-                state, new Observations(now, servers, failedNodes, _ -> now, _ -> true), service);
+                state,
+                new Observations(
+                        now, servers, failedNodes, _ -> now, _ -> true, FailureTimeouts.DEFAULT),
+                service);
     }
 }
