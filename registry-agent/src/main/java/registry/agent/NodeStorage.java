@@ -116,7 +116,7 @@ final class NodeStorage {
             return recovered;
         }
         GossipMembership gossip = gossip(node.id());
-        shutdown.onSignal(gossip::cancelWaitForLookup);
+        shutdown.onSignal(gossip::cancelStartupWaits);
         if (raftStorage != null && !raftStorage.hasPeers() && gossip.hasSeeds()) {
             gossip.open();
         } else {

@@ -54,6 +54,7 @@ import registry.agent.gossip.transport.GossipEventLoop;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.Node;
+import registry.api.duration.GoDuration;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.IpAddresses;
 import registry.common.os.ListenException;
@@ -107,6 +108,7 @@ public final class GossipMembership implements Membership {
     /** Completes when the first lookups have ended, or when a member is remembered or met. */
     private final CompletableFuture<Void> canCheckName = new CompletableFuture<>();
 
+    private final CompletableFuture<Void> awaitsNameHolder = new CompletableFuture<>();
     private final CompletableFuture<Void> nameChecked = new CompletableFuture<>();
     private final CompletableFuture<Void> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> hasLeft = new CompletableFuture<>();
@@ -288,8 +290,12 @@ public final class GossipMembership implements Membership {
         }
     }
 
-    /** Makes {@link #open} fail if it still has to wait for a lookup. Does nothing otherwise. */
-    public void cancelWaitForLookup() {
+    /**
+     * Makes {@link #open} fail if it has to wait for a lookup or for the holder of this node's
+     * name. Does nothing otherwise.
+     */
+    public void cancelStartupWaits() {
+        var _ = awaitsNameHolder.thenRun(() -> nameChecked.cancel(false));
         if (!canCheckName.isDone()) {
             // Kill the commands first, because the process exits soon after open has failed.
             autoJoin.forEach(AutoJoinPoller::close);
@@ -421,6 +427,15 @@ public final class GossipMembership implements Membership {
             }
             case ProtocolAction.FindSeeds _ -> seedFinder.wake();
             case ProtocolAction.NameChecked _ -> nameChecked.complete(null);
+            case ProtocolAction.AwaitsNameHolder(MemberRecord holder) -> {
+                if (awaitsNameHolder.complete(null)) {
+                    log.info(
+                            "waiting for the member with this node's name or ID to respond or fail: node={} address={} timeout={}",
+                            holder.name(),
+                            holder.address(),
+                            GoDuration.format(options.failureTimeouts().nameHolderTimeout()));
+                }
+            }
             case ProtocolAction.Deliver delivery -> receive(delivery.message());
             case ProtocolAction.JoinResponse(String address, MemberRecord responder) -> {
                 joinTargets.onResponse(address, responder);

@@ -228,6 +228,23 @@ class GossipMembershipTest {
         }
     }
 
+    @Test
+    void signalCancelsStartupOnlyIfItWaitsForNameHolder() throws Exception {
+        int port = freePort();
+        try (var n1 = start(node("n1", port));
+                var n2 = TestNode.prepare(node("n2", freePort(), port))) {
+            n2.cancelStartupWaits();
+            n2.open();
+            n2.announce();
+            awaitAll(List.of(n1, n2), 2);
+
+            try (var duplicate = TestNode.prepare(node("n2", freePort(), port).withId("other"))) {
+                duplicate.cancelStartupWaits();
+                assertThatThrownBy(duplicate::open).hasMessage("gossip was stopped during startup");
+            }
+        }
+    }
+
     /**
      * The agent can open the gossip port in the background during startup, so it may add listeners
      * and publish its gossip metadata before the port is open. This test forces that order.

@@ -780,6 +780,7 @@ public class MembershipProtocol {
         if (update.process().equals(node.id())
                 || isPreviousLocalProcess(update)
                 || !update.isLive()) {
+            nameConflict.onNameReportedFree();
             if (node.prepareRefutation(update)) {
                 log.debug(
                         "refuting incorrect gossip about the local node: reported_state={} "
@@ -803,6 +804,9 @@ public class MembershipProtocol {
                 nameConflict.onMembersReceived();
             } else {
                 nameConflict.onConflictReported(time());
+                if (node.isStarting()) {
+                    node.emit(new ProtocolAction.AwaitsNameHolder(update));
+                }
             }
             scheduleClaim(update);
         }

@@ -34,6 +34,7 @@ final class NameConflictResolver {
      */
     private static final long CLAIM_TIMEOUT_MILLIS = 8_000;
 
+    private final long reportTtlMillis;
     private final Dispute reports;
     private final Dispute claims = new Dispute(CLAIM_TIMEOUT_MILLIS);
     private boolean receivedMembers;
@@ -43,12 +44,13 @@ final class NameConflictResolver {
 
     /**
      * An ongoing series of conflict reports or claims, described by the times of its first and its
-     * most recent message. A gap of more than {@link #QUIET_PERIOD_MILLIS} starts a new series.
+     * most recent message. A gap of more than the quiet period starts a new series.
      */
     private static final class Dispute {
         static final long NEVER = Long.MIN_VALUE / 2;
 
         private final long timeoutMillis;
+        private long quietPeriodMillis = QUIET_PERIOD_MILLIS;
         private long since;
         private long last = NEVER;
 
@@ -68,7 +70,7 @@ final class NameConflictResolver {
         }
 
         long quietAt() {
-            return last + QUIET_PERIOD_MILLIS + 1;
+            return last + quietPeriodMillis + 1;
         }
 
         long timeoutAt() {
@@ -77,6 +79,7 @@ final class NameConflictResolver {
     }
 
     NameConflictResolver(FailureTimeouts timeouts) {
+        reportTtlMillis = timeouts.nameReportTtl().toMillis();
         reports = new Dispute(timeouts.nameHolderTimeout().toMillis());
     }
 
@@ -116,15 +119,15 @@ final class NameConflictResolver {
 
     /**
      * Records that this node currently has neighbors. The node counts as accepted by the cluster
-     * once a paused holder of its name or ID has had time to resume (10.5 seconds by default),
-     * unless a claim is active. An accepted node keeps running if a name conflict occurs.
+     * 10.5 seconds after it first had neighbors, unless another process is claiming its name or ID.
+     * An accepted node keeps running if a name conflict occurs.
      */
     void onNeighborsPresent(long now) {
         if (!metOthers) {
             metOthers = true;
             metOthersAt = now;
         }
-        if (now - metOthersAt > reports.timeoutMillis + QUIET_PERIOD_MILLIS
+        if (now - metOthersAt > CLAIM_TIMEOUT_MILLIS + QUIET_PERIOD_MILLIS
                 && !claims.isActive(now)) {
             accepted = true;
         }
@@ -152,8 +155,17 @@ final class NameConflictResolver {
      * earlier if the reports stop or if a connection to the other process is refused.
      */
     void onConflictReported(long now) {
+        reports.quietPeriodMillis = reportTtlMillis;
         reports.add(now);
         receivedMembers = true;
+    }
+
+    /**
+     * Records that a member lists no other live process under this node's name or ID. Startup then
+     * continues after {@link #QUIET_PERIOD_MILLIS}, unless the conflict is reported again.
+     */
+    void onNameReportedFree() {
+        reports.quietPeriodMillis = QUIET_PERIOD_MILLIS;
     }
 
     /**

@@ -36,6 +36,12 @@ public sealed interface ProtocolAction {
     /** A notification that no other member is known to use this node's name or ID. */
     record NameChecked() implements ForAgent {}
 
+    /**
+     * A notification that startup waits until the member with this node's name or ID responds or
+     * fails. It is repeated with each report of the conflict.
+     */
+    record AwaitsNameHolder(MemberRecord holder) implements ForAgent {}
+
     /** A received user event, keyring request or keyring response. */
     record Deliver(GossipMessage message) implements ForAgent {}
 

@@ -2,6 +2,7 @@ package registry.agent.gossip.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -94,6 +95,17 @@ class NameConflictResolverTest {
         assertThat(resolver.isAccepted()).isFalse();
         everyHalfSecond(12, () -> resolver.onNeighborsPresent(now));
         assertThat(resolver.isAccepted()).isTrue();
+    }
+
+    @Test
+    void keepsWaitingWithoutNewReportsUntilNameIsReportedFree() {
+        var tolerant = new NameConflictResolver(new FailureTimeouts(Duration.ofSeconds(35)));
+        tolerant.onConflictReported(0);
+        tolerant.onConflictReported(10_000);
+        assertThat(tolerant.proceedAt(true, 0)).isEqualTo(38_001);
+
+        tolerant.onNameReportedFree();
+        assertThat(tolerant.proceedAt(true, 0)).isEqualTo(12_501);
     }
 
     @Test

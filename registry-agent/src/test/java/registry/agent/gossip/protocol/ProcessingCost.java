@@ -25,6 +25,7 @@ final class ProcessingCost {
             case ProtocolAction.SendMessage send ->
                     of(send.message()) + DATAGRAM_MICROS * send.to().size();
             case ProtocolAction.Changed _ -> TABLE_CHANGE_MICROS;
+            case ProtocolAction.AwaitsNameHolder _ -> 0;
             default -> DATAGRAM_MICROS;
         };
     }

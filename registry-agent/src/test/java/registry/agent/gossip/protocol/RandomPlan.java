@@ -57,14 +57,46 @@ final class RandomPlan {
         var plan = new RandomPlan(random, nodes);
         double at = 10;
         for (int node : order) {
-            double back = at + random.nextDouble() * 4.95;
-            String[] outage = OUTAGES[random.nextInt(OUTAGES.length)].split("/");
-            plan.add(at, outage[0] + " " + name(node));
-            plan.add(back, outage[1].equals("heal") ? "heal" : outage[1] + " " + name(node));
+            double back = plan.addOutage(node, at, random.nextDouble() * 4.95);
             at = back + 1 + random.nextDouble();
         }
         plan.add(at + 20, "all agree");
         return new Scenario(plan.text() + "never all see all failed\n");
+    }
+
+    /**
+     * Generates a scenario in which the nodes tolerate one of two pauses, which may be equal.
+     * Outages below the shorter pause must fail no node, the member lists must converge after a
+     * longer outage, and a dead host must fail as soon as it would with the longer pause.
+     */
+    static Scenario ofToleratedPauses(long seed, boolean large) {
+        var random = new Random(seed);
+        var plan = new RandomPlan(random, large ? 9 + random.nextInt(12) : 3 + random.nextInt(6));
+        int longest = 10 + random.nextInt(111);
+        int shortest = random.nextInt(3) == 0 ? longest : random.nextInt(5, longest);
+        String settings =
+                "tolerate %d all\ntolerate %d %s\n"
+                        .formatted(longest, shortest, plan.pickSeveral());
+        double at = 10;
+        for (int i = 0; i < 2; i++) {
+            at = plan.addOutage(plan.pick(), at, shortest - 0.05 - random.nextDouble() * 3) + 5;
+        }
+        plan.add(at, "none has failed");
+        at = plan.addOutage(plan.pick(), at, random.nextDouble(shortest, longest + 10)) + 28;
+        plan.add(at, "all agree");
+        String victim = name(plan.pick());
+        plan.add(at, "poweroff " + victim);
+        plan.add(at + shortest, "all see " + victim + " alive");
+        plan.add(at + longest + 3.5, "all see " + victim + " failed");
+        return new Scenario(plan.text() + settings);
+    }
+
+    /** Adds a random kind of outage, and returns the time at which it ends. */
+    private double addOutage(int node, double from, double seconds) {
+        String[] outage = OUTAGES[random.nextInt(OUTAGES.length)].split("/");
+        add(from, outage[0] + " " + name(node));
+        add(from + seconds, outage[1].equals("heal") ? "heal" : outage[1] + " " + name(node));
+        return from + seconds;
     }
 
     private Scenario generate() {

@@ -7,6 +7,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import registry.agent.gossip.protocol.Simulation.Machine;
+import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
@@ -40,10 +41,12 @@ import registry.common.identity.MembershipView.State;
  *   <li>{@code heal} removes all network faults.
  *   <li>{@code clone} NEW OLD starts another host with the node name and ID of OLD.
  *   <li>NODE {@code is refused} asserts that the node stopped because of a name conflict.
+ *   <li>{@code none has failed} asserts that no node has been marked as failed so far.
  * </ul>
  *
  * <p>The lines {@code retry_join} COUNT and {@code retry_interval} SECONDS configure all nodes to
- * join the first COUNT nodes at that interval. The first three nodes are servers.
+ * join the first COUNT nodes at that interval. {@code tolerate} SECONDS NODES sets the pause that
+ * these nodes tolerate. The first three nodes are servers.
  *
  * <p>Every scenario also checks that no node is marked as failed while most other nodes can reach
  * it. The check tolerates a few unavoidable cases, such as packet loss that drops every probe.
@@ -67,6 +70,11 @@ record Scenario(String text) {
                         simulation.atTime(10L * i, () -> simulation.start(machine));
                     }
                 }
+                case "tolerate" -> {
+                    var timeouts = new FailureTimeouts(Duration.ofMillis(millis(words[1])));
+                    machines(simulation, List.of(words).subList(2, words.length))
+                            .forEach(machine -> machine.timeouts = timeouts);
+                }
                 case "retry_join" -> simulation.joinAddresses = Integer.parseInt(words[1]);
                 case "retry_interval" ->
                         simulation.retryInterval = Duration.ofMillis(millis(words[1]));
@@ -75,7 +83,8 @@ record Scenario(String text) {
                     end = Math.max(end, time);
                     String[] rest = Arrays.copyOfRange(words, 2, words.length);
                     if (rest[0].equals("clone")) {
-                        simulation.add(rest[1], rest[2]);
+                        Machine clone = simulation.add(rest[1], rest[2]);
+                        clone.timeouts = simulation.machines.get(rest[2]).timeouts;
                     } else if (rest[0].equals("heal")) {
                         simulation.healTimes.add(time);
                     }
@@ -115,6 +124,10 @@ record Scenario(String text) {
         }
         if (line.endsWith("agree")) {
             simulation.checkAgreement(simulation.machines.values());
+            return;
+        }
+        if (line.endsWith("none has failed")) {
+            simulation.detections.forEach(each -> simulation.violation(each + ": " + line));
             return;
         }
         if (line.endsWith("is refused")) {

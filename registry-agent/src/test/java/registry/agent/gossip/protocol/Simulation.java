@@ -540,6 +540,7 @@ final class Simulation {
             case ProtocolAction.Deliver delivered -> {}
             case ProtocolAction.Left _,
                     ProtocolAction.Announced _,
+                    ProtocolAction.AwaitsNameHolder _,
                     ProtocolAction.JoinResponse _,
                     ProtocolAction.WrongDatacenter _ -> {}
             case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) -> {

@@ -112,6 +112,14 @@ class SimulationTest {
     }
 
     @Test
+    @Tag("verify")
+    void failureIsDetectedBetweenShortestAndLongestToleratedPause() throws IOException {
+        for (long seed = 1; seed <= PLANS / 2; seed++) {
+            check(seed, RandomPlan.ofToleratedPauses(seed, seed % 3 == 0));
+        }
+    }
+
+    @Test
     @Tag("soak")
     void tenThousandRandomPlansHaveNoViolations() throws IOException {
         long first = Long.getLong("registry.seed", System.nanoTime());
