@@ -32,6 +32,7 @@ import registry.agent.http.local.AgentControl;
 import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
 import registry.agent.metrics.ClusterGauges;
+import registry.agent.metrics.GossipMetrics;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.ProcessMetrics;
 import registry.agent.metrics.StateGauges;
@@ -169,7 +170,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         try {
             writePidFile();
             TransportTls tls = config.rpcTls().isUsed() ? new TransportTls(config.rpcTls()) : null;
-            storage = new NodeStorage(config, tls, status, closer);
+            storage = new NodeStorage(config, tls, new GossipMetrics(metrics), status, closer);
             // Until now a signal kills the process, because a database recovery may never finish.
             signals.installShutdownHandlers(shutdown, config.process());
             startLogging(loaded, storage);
@@ -387,9 +388,12 @@ public final class Agent implements AgentControl, AutoCloseable {
      */
     private void readGauges(Metrics.Gauges.Sink sink) {
         new ClusterGauges(cluster.membership, this::stats, config.node().datacenter()).read(sink);
+        Duration toleratedPause = config.gossip().failureTimeouts().toleratedPause();
+        sink.put("gossip.tolerated_pause", (double) toleratedPause.toMillis());
         certificates.read(sink);
         Server server = cluster.server;
         if (server != null) {
+            sink.put("rpc.queries_blocking", server.blockingQueryCount());
             new StateGauges(server.privilegedClient(), config.node().datacenter()).read(sink);
         }
         if (snapshots != null) {

@@ -10,6 +10,7 @@ import registry.agent.datadir.DatabaseRecovery;
 import registry.agent.gossip.GossipMembership;
 import registry.agent.gossip.transport.GossipConfig;
 import registry.agent.local.LocalStore;
+import registry.agent.metrics.GossipMetrics;
 import registry.agent.process.Shutdown;
 import registry.agent.process.SystemdStatus;
 import registry.agent.token.AgentTokens;
@@ -26,6 +27,7 @@ import registry.server.storage.NodeStore;
  */
 final class NodeStorage {
     private final AgentConfig config;
+    private final GossipMetrics gossipMetrics;
     final DataDirResolver directory;
     final AgentTokens tokens;
     final Keyring keyring;
@@ -49,9 +51,15 @@ final class NodeStorage {
      *
      * @param tls the TLS settings for connections between nodes, or null to disable TLS
      */
-    NodeStorage(AgentConfig config, @Nullable TransportTls tls, SystemdStatus status, Closer closer)
+    NodeStorage(
+            AgentConfig config,
+            @Nullable TransportTls tls,
+            GossipMetrics gossipMetrics,
+            SystemdStatus status,
+            Closer closer)
             throws IOException {
         this.config = config;
+        this.gossipMetrics = gossipMetrics;
         directory = closer.register(DataDirResolver.open(config));
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
         migration = ConsulMigration.begin(directory.path());
@@ -133,6 +141,7 @@ final class NodeStorage {
                         MemberTags.of(config, nodeId),
                         directory.persistentFile("serf/members.json"),
                         keyring,
-                        config.acl().server().enabled() || tokens.isAclEnabled()));
+                        config.acl().server().enabled() || tokens.isAclEnabled()),
+                gossipMetrics::add);
     }
 }

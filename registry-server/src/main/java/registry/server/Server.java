@@ -363,6 +363,10 @@ public final class Server implements ServerClient, AutoCloseable {
         blockingReads.abandonBlockedReads();
     }
 
+    public int blockingQueryCount() {
+        return blockingReads.waitingCount();
+    }
+
     public Consensus consensus() {
         return consensus;
     }

@@ -37,6 +37,7 @@ record MetricsPage(Path repository) {
             In the Prometheus format, a summary has the quantiles 0.5, 0.9 and 0.99 of the last 10 seconds, and the totals `_sum` and `_count`.
             A summary appears after its first measurement. It disappears when it has not been updated for
             [`telemetry.prometheus_retention_time`](agent-configuration.md#telemetryprometheus_retention_time).
+            The gossip counters and summaries are always present.
             """;
 
     String render() throws IOException {

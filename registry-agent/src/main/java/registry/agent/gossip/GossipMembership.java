@@ -25,6 +25,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.autojoin.AutoJoinPoller;
@@ -39,6 +40,7 @@ import registry.agent.gossip.keyring.KeyringReport;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.protocol.GossipMessage;
+import registry.agent.gossip.protocol.GossipMetric;
 import registry.agent.gossip.protocol.JoinPolicy;
 import registry.agent.gossip.protocol.MembershipProtocol;
 import registry.agent.gossip.protocol.ProtocolAction;
@@ -83,6 +85,7 @@ public final class GossipMembership implements Membership {
     private static final Duration LOOKUP_EXPIRY_INTERVAL = Duration.ofSeconds(5);
 
     private final GossipConfig config;
+    private final ObjLongConsumer<GossipMetric> metrics;
     private final AgentConfig.Gossip options;
     private final UUID id = UUID.randomUUID();
     private final MemberTable table;
@@ -126,9 +129,12 @@ public final class GossipMembership implements Membership {
     /**
      * Loads the last known members from disk. The gossip port is not bound until {@link #open} is
      * called.
+     *
+     * @param metrics receives the protocol's measurements on the gossip thread; must not block
      */
-    public GossipMembership(GossipConfig config) {
+    public GossipMembership(GossipConfig config, ObjLongConsumer<GossipMetric> metrics) {
         this.config = config;
+        this.metrics = metrics;
         this.options = config.options();
         table = new MemberTable(options.reconnectTimeout().toMillis(), LEFT_MEMBER_TTL.toMillis());
         var names = new ArrayList<>(options.startJoin());
@@ -451,6 +457,8 @@ public final class GossipMembership implements Membership {
                             initialRecord.datacenter());
                 }
             }
+            case ProtocolAction.Measure(GossipMetric metric, long value) ->
+                    metrics.accept(metric, value);
             case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) ->
                     connectivity.setSilentNeighbor(neighbor);
             case ProtocolAction.Announced _ -> announced.complete(null);

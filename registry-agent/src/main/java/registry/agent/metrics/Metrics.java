@@ -7,8 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,6 +105,7 @@ public final class Metrics {
     private final long firstInterval;
     private final Map<Name, Series> counters = new ConcurrentSkipListMap<>();
     private final Map<Name, Series> samples = new ConcurrentSkipListMap<>();
+    private final Set<Name> permanentSamples = ConcurrentHashMap.newKeySet();
     private final List<Gauges> gauges;
 
     /**
@@ -137,6 +140,15 @@ public final class Metrics {
      */
     public Series sample(String name, String... labels) {
         return samples.computeIfAbsent(name(name, labels), absent -> series(true));
+    }
+
+    /**
+     * Returns a {@link #sample} that the Prometheus output always includes. Use it for rare events,
+     * because {@code increase()} misses the first value of a series that has just appeared.
+     */
+    Series permanentSample(String name) {
+        permanentSamples.add(name(name));
+        return sample(name);
     }
 
     /**
@@ -272,7 +284,7 @@ public final class Metrics {
         counters.forEach(
                 (name, series) -> text.counter(name.text(), name.labelMap(), series.totalSum()));
         samples.forEach((name, series) -> {
-            if (series.lastMillis() > oldest) {
+            if (series.lastMillis() > oldest || permanentSamples.contains(name)) {
                 text.summary(name.text(), name.labelMap(), series);
             }
         });

@@ -49,7 +49,9 @@ class LateLookupTest {
         TestNode copy = node("n1", freePort()).withId("another-id");
         try (var _ = start(node("n1", port));
                 var duplicate =
-                        new GossipMembership(withLookup(copy, "sleep 4; echo 127.0.0.1:" + port))) {
+                        new GossipMembership(
+                                withLookup(copy, "sleep 4; echo 127.0.0.1:" + port),
+                                (_, _) -> {})) {
             assertThatThrownBy(duplicate::open).hasMessageContaining("127.0.0.1:" + port);
         }
     }
@@ -90,7 +92,7 @@ class LateLookupTest {
     void retryMaxExpiresOnlyAfterLookupHasFailed() throws Exception {
         GossipConfig config = withLookup(rememberingStoppedMember(), "sleep 6; exit 1");
         config = withOption(config, "retryInterval", Duration.ofSeconds(2));
-        try (var n1 = new GossipMembership(withOption(config, "retryMax", 1))) {
+        try (var n1 = new GossipMembership(withOption(config, "retryMax", 1), (_, _) -> {})) {
             var wasPending = new CompletableFuture<Boolean>();
             n1.onFatal(_ -> wasPending.complete(n1.isFirstLookupPending()));
             n1.openInBackground();

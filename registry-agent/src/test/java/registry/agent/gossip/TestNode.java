@@ -74,14 +74,14 @@ public record TestNode(
     }
 
     public static GossipMembership start(GossipConfig config) throws IOException {
-        var membership = new GossipMembership(config);
+        var membership = new GossipMembership(config, (_, _) -> {});
         membership.open();
         membership.announce();
         return membership;
     }
 
     static GossipMembership prepare(TestNode node) {
-        return new GossipMembership(config(node));
+        return new GossipMembership(config(node), (_, _) -> {});
     }
 
     public static GossipConfig config(TestNode node) {

@@ -16,8 +16,11 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
+import registry.agent.gossip.protocol.GossipMetric;
 import registry.agent.metrics.Metrics.Report;
 import registry.api.ApiException;
 import registry.common.net.HostPort;
@@ -50,6 +53,31 @@ class MetricsTest {
 
     private static Telemetry plain() {
         return new Telemetry(Duration.ZERO, "host-1", "consul", true, MetricsTargets.NONE);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "SUSPICION,      consul_memberlist_msg_suspect",
+        "REFUTATION,     consul_gossip_refutations",
+        "MEMBER_JOINED,  consul_serf_member_join",
+        "MEMBER_FAILED,  consul_serf_member_failed",
+        "MEMBER_LEFT,    consul_serf_member_left",
+        "MEMBER_FLAPPED, consul_serf_member_flap",
+        "SILENCE_MILLIS, consul_gossip_suspect_silence_sum",
+        "STALL_MILLIS,   consul_gossip_stall_sum"
+    })
+    void gossipMetricStartsAtZeroAndNeverExpires(GossipMetric metric, String name) {
+        Metrics metrics =
+                metrics(
+                        new Telemetry(
+                                Duration.ofMinutes(1), "", "consul", true, MetricsTargets.NONE));
+        var gossip = new GossipMetrics(metrics);
+        assertThat(metrics.prometheus().lines()).contains(name + " 0");
+
+        gossip.add(metric, 7);
+        clock.advance(Duration.ofHours(1));
+
+        assertThat(metrics.prometheus().lines()).contains(name + " 7");
     }
 
     /**

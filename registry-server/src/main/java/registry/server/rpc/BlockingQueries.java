@@ -61,6 +61,7 @@ public final class BlockingQueries implements AutoCloseable {
     private final AclFilter access;
     private final ReadResponder responder;
     private final AtomicInteger abandonCount = new AtomicInteger();
+    private final AtomicInteger waitingCount = new AtomicInteger();
 
     /**
      * Creates the component that serves this server's reads, including blocking queries.
@@ -125,6 +126,11 @@ public final class BlockingQueries implements AutoCloseable {
         return responder.respondNow(request);
     }
 
+    /** Returns the number of blocking queries that are waiting for a change. */
+    public int waitingCount() {
+        return waitingCount.get();
+    }
+
     /** Waits until a quorum has confirmed that this server is the leader. */
     private void verifyLeadership() throws InterruptedException {
         try {
@@ -160,6 +166,7 @@ public final class BlockingQueries implements AutoCloseable {
         }
         var wakeups = new Semaphore(0);
         StateWatches watches = store.watches();
+        waitingCount.incrementAndGet();
         try {
             while (true) {
                 // A wakeup removes the registration, so register again before checking the state.
@@ -184,6 +191,7 @@ public final class BlockingQueries implements AutoCloseable {
                 }
             }
         } finally {
+            waitingCount.decrementAndGet();
             watches.deregister(readPlan.watches(), wakeups);
             watches.deregister(PERMISSIONS, wakeups);
         }

@@ -85,15 +85,18 @@ class BlockingQueriesTest {
         // A non-stale read would return after two seconds, because its index is in the future.
         var blocked = new TestServer.Pending(() -> reads.read(BLOCKED.with(Consistency.STALE)));
         assertThat(store.watches().size()).isPositive();
+        assertThat(reads.waitingCount()).isOne();
         blocked.abort();
         assertThatThrownBy(blocked::join).hasCauseInstanceOf(InterruptedException.class);
         assertThat(store.watches().size()).isZero();
+        assertThat(reads.waitingCount()).isZero();
     }
 
     @Test
     void returnsEarlyWhenIndexIsAheadOfLeader() throws InterruptedException {
         ApiResponse reply = reads.read(BLOCKED.waiting(1_000_000, Duration.ofMinutes(10)));
         assertThat(reply.index()).isLessThan(1_000_000);
+        assertThat(reads.waitingCount()).isZero();
     }
 
     @Test

@@ -12,6 +12,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.protocol.Datagram.Kind;
 import registry.agent.gossip.protocol.ProbeTarget.Suspicion;
@@ -71,6 +72,8 @@ class FailureDetector {
      * could still respond to an immediate probe and would then appear healthy.
      */
     private static final long DISCONNECT_PROBE_DELAY_MILLIS = 60;
+
+    private static final long SILENCE_WARNING_INTERVAL_MILLIS = 60_000;
 
     private final LocalNode node;
     private final LocalClock clock;
@@ -217,6 +220,7 @@ class FailureDetector {
             }
             if (clock.now() >= next) {
                 Suspicion suspicion = peer.getOrStartSuspicion();
+                countSuspicion(peer, suspicion);
                 probe(peer, suspicion);
                 next = suspicion.nextProbeAt;
                 if (suspicion.hasExited || hasTimedOut(peer)) {
@@ -259,6 +263,19 @@ class FailureDetector {
         if (!Objects.equals(process, reportedNeighbor)) {
             reportedNeighbor = process;
             node.emit(new ProtocolAction.HeartbeatsMissing(neighbor));
+        }
+    }
+
+    /**
+     * Counts a suspicion once the suspect is overdue. A lost connection alone is not counted,
+     * because healthy members also close connections.
+     */
+    private void countSuspicion(ProbeTarget peer, Suspicion suspicion) {
+        if (!suspicion.isCounted
+                && clock.now() - peer.aliveAt >= SUSPECT_TIMEOUT_MILLIS
+                && !isLeaving(peer)) {
+            suspicion.isCounted = true;
+            node.count(GossipMetric.SUSPICION);
         }
     }
 
@@ -358,6 +375,7 @@ class FailureDetector {
         if (peer == null) {
             return false;
         }
+        reportSilence(peer);
         peer.aliveAt = now;
         peer.wasHeard = true;
         Suspicion suspicion = peer.suspicion;
@@ -375,6 +393,24 @@ class FailureDetector {
             peers.remove(process);
         }
         return suspicion.isDisconnected && peer.isNeighbor;
+    }
+
+    private void reportSilence(ProbeTarget peer) {
+        long silentMillis = clock.now() - peer.aliveAt;
+        // Before the first message, aliveAt may be backdated, so the silence is unknown.
+        if (!peer.wasHeard || silentMillis < SUSPECT_TIMEOUT_MILLIS) {
+            return;
+        }
+        node.measure(GossipMetric.SILENCE_MILLIS, silentMillis);
+        if (silentMillis > silenceTimeoutMillis / 2 && clock.now() >= peer.nextWarningAt) {
+            peer.nextWarningAt = clock.now() + SILENCE_WARNING_INTERVAL_MILLIS;
+            node.log(
+                    Level.WARN,
+                    "gossip member responded after a long silence: node=%s silent_millis=%d timeout_millis=%d",
+                    peer.name,
+                    silentMillis,
+                    silenceTimeoutMillis);
+        }
     }
 
     /** Handles a response to a UDP or TCP ping. */

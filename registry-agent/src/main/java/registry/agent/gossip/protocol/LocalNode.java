@@ -55,6 +55,14 @@ final class LocalNode {
         emit(new ProtocolAction.Log(level, line.formatted(values)));
     }
 
+    void count(GossipMetric metric) {
+        measure(metric, 1);
+    }
+
+    void measure(GossipMetric metric, long value) {
+        emit(new ProtocolAction.Measure(metric, value));
+    }
+
     /** Removes and returns the actions that were added since the last call. */
     List<ProtocolAction> takeActions() {
         List<ProtocolAction> all = List.copyOf(actions);

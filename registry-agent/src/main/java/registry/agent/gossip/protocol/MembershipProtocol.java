@@ -74,6 +74,7 @@ public class MembershipProtocol {
     private final DuplicateLogger duplicates;
     private final Joiner joiner;
     private final Suspicions suspicions;
+    private final MemberChangeReporter reporter;
     private final JoinPolicy joinPolicy;
 
     private boolean running;
@@ -143,6 +144,7 @@ public class MembershipProtocol {
         duplicates = new DuplicateLogger(node);
         this.joiner = new Joiner(node, dissemination, joinPolicy);
         this.suspicions = new Suspicions(clock);
+        this.reporter = new MemberChangeReporter(node);
     }
 
     /**
@@ -153,6 +155,9 @@ public class MembershipProtocol {
      */
     public List<ProtocolAction> step(long time, ProtocolEvent event) {
         long delay = clock.advance(time, running ? nextDeadline() : time);
+        if (delay > 0) {
+            node.measure(GossipMetric.STALL_MILLIS, delay);
+        }
         if (delay > FailureDetector.SUSPECT_TIMEOUT_MILLIS) {
             node.log(
                     Level.WARN,
@@ -312,6 +317,7 @@ public class MembershipProtocol {
     private void onStarted() {
         log.debug("local member state changed: from={} to={}", node.record().state(), State.ALIVE);
         node.markStarted();
+        node.count(GossipMetric.MEMBER_JOINED);
         joiner.onStarted();
         announce();
         List<MemberRecord> servers = liveServers();
@@ -674,6 +680,9 @@ public class MembershipProtocol {
         } else if (isServer() || detector.isNeighbor(update.process())) {
             suspect(known, update);
         } else if (suspicions.add(update)) {
+            if (update.state() == State.FAILED) {
+                node.count(GossipMetric.SUSPICION);
+            }
             log.debug(
                     "marking member as suspect after a gossip report: node={} reported_state={}",
                     update.name(),
@@ -725,14 +734,14 @@ public class MembershipProtocol {
     private void apply(MemberRecord update, @Nullable UUID from, boolean shouldGossip) {
         List<MemberRecord> conflicts = table.findConflicts(update);
         MemberRecord known = table.findByProcess(update.process()).orElse(null);
+        MemberRecord previous = table.find(update.name()).orElse(null);
         if (!table.merge(update, clock.wall())) {
             return;
         }
         changed = true;
         detector.endSuspicion(update.process());
-        boolean wasAlive = known != null && known.isLive();
         boolean wasSuspect = suspicions.remove(update.process()) != null;
-        boolean isRefutation = wasSuspect || (known != null && !wasAlive);
+        boolean isRefutation = wasSuspect || (known != null && !known.isLive());
         if (wasSuspect && update.isLive()) {
             log.debug("member that was suspected of failing is alive: node={}", update.name());
         }
@@ -745,17 +754,7 @@ public class MembershipProtocol {
                     update.incarnation(),
                     update.version());
         }
-        if (known != null && wasAlive != update.isLive()) {
-            boolean hasFailed = update.state() == State.FAILED;
-            String departure = hasFailed ? "failed" : "left";
-            node.log(
-                    hasFailed ? Level.WARN : Level.INFO,
-                    "gossip member %s: node=%s address=%s:%d",
-                    wasAlive ? departure : "recovered",
-                    update.name(),
-                    update.address(),
-                    update.port());
-        }
+        reporter.onStored(previous, update);
         if (shouldGossip) {
             dissemination.enqueue(update, from, update.state() == State.ALIVE && !isRefutation);
         }
@@ -782,6 +781,10 @@ public class MembershipProtocol {
                 || !update.isLive()) {
             nameConflict.onNameReportedFree();
             if (node.prepareRefutation(update)) {
+                // The flapping alert relies on this counter not rising after a restart.
+                if (node.isReportedDead(update)) {
+                    reporter.onFailureRefuted();
+                }
                 log.debug(
                         "refuting incorrect gossip about the local node: reported_state={} "
                                 + "reported_incarnation={} reported_version={}",

@@ -39,6 +39,9 @@ final class ProbeTarget {
     /** The last time that a connection to the process was refused while it was being probed. */
     long refusedAt = Long.MIN_VALUE / 2;
 
+    /** The earliest time at which a long silence of the process is logged again. */
+    long nextWarningAt = Long.MIN_VALUE;
+
     /** The current suspicion, or null if the process is a healthy neighbor. */
     @Nullable Suspicion suspicion;
 
@@ -75,6 +78,7 @@ final class ProbeTarget {
          */
         long scheduledAt = NEVER;
 
+        boolean isCounted;
         boolean isProbed;
         long nextProbeAt;
         int probeRound;

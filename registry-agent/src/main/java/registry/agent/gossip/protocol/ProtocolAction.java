@@ -81,5 +81,7 @@ public sealed interface ProtocolAction {
     /** A notification that this node must stop, because of a name conflict or {@code retry_max}. */
     record GiveUp(String reason) implements ForAgent {}
 
+    record Measure(GossipMetric metric, long value) implements ForAgent {}
+
     record Log(Level level, String line) implements ForAgent {}
 }

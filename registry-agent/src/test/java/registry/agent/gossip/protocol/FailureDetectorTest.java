@@ -9,6 +9,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.event.Level;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.member.TestRecords;
@@ -96,6 +97,36 @@ class FailureDetectorTest {
 
         assertThat(detector.onAlive(peer.process())).as("reconnected").isEqualTo(endsSuspicion);
         assertThat(detector.suspect(peer)).as("new suspect").isEqualTo(endsSuspicion);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "true,  1999, false, false",
+        "true,  2000, true,  false",
+        "true,  3100, true,  false",
+        "true,  3101, true,  true",
+        "false, 500,  false, false"
+    })
+    void reportsSilenceOfASuspectThatWasHeardBefore(
+            boolean wasHeard, int silence, boolean isMeasured, boolean isNearMiss) {
+        if (wasHeard) {
+            detector.onAlive(peer.process());
+        }
+        detector.suspect(peer);
+        runUntil(silence);
+        detector.onAlive(peer.process());
+        detector.onAlive(peer.process());
+
+        List<ProtocolAction> expected = new ArrayList<>();
+        if (isMeasured) {
+            expected.add(new ProtocolAction.Measure(GossipMetric.SILENCE_MILLIS, silence));
+        }
+        if (isNearMiss) {
+            String line =
+                    "gossip member responded after a long silence: node=n2 silent_millis=3101 timeout_millis=6200";
+            expected.add(new ProtocolAction.Log(Level.WARN, line));
+        }
+        assertThat(node.takeActions()).isEqualTo(expected);
     }
 
     @Test

@@ -20,6 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
+import registry.agent.config.TestConfigs;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.member.TestRecords;
@@ -64,6 +65,23 @@ class MembershipProtocolTest {
                                 .step(10, new ProtocolEvent.Message(other.process(), read));
                     };
                 });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void countsRefutationOnlyIfTheReportIsAboutThisProcess(boolean isThisProcess) {
+        MemberRecord self = member("n1", 8301);
+        MemberRecord other = member("n2", 8302);
+        MemberRecord subject =
+                isThisProcess ? self : TestConfigs.with(self, "process", new UUID(1, 2));
+        MemberRecord report =
+                subject.with(subject.metadata(), subject.incarnation(), 100, State.FAILED, 0);
+        var message = GossipMessage.of(other, 2, List.of(report));
+
+        var actions = protocol(self).step(2, new ProtocolEvent.Message(other.process(), message));
+
+        assertThat(actions.contains(new ProtocolAction.Measure(GossipMetric.REFUTATION, 1)))
+                .isEqualTo(isThisProcess);
     }
 
     @Test

@@ -24,6 +24,7 @@ final class ProcessingCost {
         return switch (action) {
             case ProtocolAction.SendMessage send ->
                     of(send.message()) + DATAGRAM_MICROS * send.to().size();
+            case ProtocolAction.Measure _ -> 0;
             case ProtocolAction.Changed _ -> TABLE_CHANGE_MICROS;
             case ProtocolAction.AwaitsNameHolder _ -> 0;
             default -> DATAGRAM_MICROS;

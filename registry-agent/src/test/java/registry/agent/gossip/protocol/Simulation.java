@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -94,6 +95,9 @@ final class Simulation {
         final InetSocketAddress at;
         final boolean isServer;
         final Set<Machine> blockedSenders = new HashSet<>();
+
+        /** The totals of all processes that have run on this host. */
+        final Map<GossipMetric, Long> metrics = new EnumMap<>(GossipMetric.class);
 
         /** The offset of this host's wall clock from the simulated time, in milliseconds. */
         final long clockOffset = random.nextInt(1_000);
@@ -567,6 +571,8 @@ final class Simulation {
                     process.machine.warnings.add(line.line());
                 }
             }
+            case ProtocolAction.Measure(GossipMetric metric, long value) ->
+                    process.machine.metrics.merge(metric, value, Long::sum);
         }
     }
 
