@@ -63,6 +63,30 @@ tests:
           - {labels: '{alertname="RegistryCertificateExpiring",instance="old-ca"}', value: 1}
           - {labels: '{alertname="RegistrySnapshotFailed",instance="bad"}', value: 1}
 
+  - name: repeated false failures are flapping, but a rolling restart is not
+    interval: 1m
+    input_series:
+      # This agent has been paused three times, and misses the scrape at 20m in a fourth pause.
+      - {series: 'consul_members_servers{job="registry",instance="a1",datacenter="paused"}', values: 3x19 stale 3x70}
+      - {series: 'consul_gossip_refutations{job="registry",instance="a1"}', values: 0x4 1x4 2x4 3x4 stale 4x70}
+      # Two partitions have each affected both agents.
+      - {series: 'consul_members_servers{job="registry",instance="b1",datacenter="partitioned"}', values: 3x90}
+      - {series: 'consul_gossip_refutations{job="registry",instance="b1"}', values: 0x4 1x4 2x80}
+      - {series: 'consul_members_servers{job="registry",instance="b2",datacenter="partitioned"}', values: 3x90}
+      - {series: 'consul_gossip_refutations{job="registry",instance="b2"}', values: 0x4 1x4 2x80}
+      # One member restarts every minute. The restart of this agent resets its counters.
+      - {series: 'consul_members_servers{job="registry",instance="c1",datacenter="restarted"}', values: 3x9 stale 3x80}
+      - {series: 'consul_gossip_refutations{job="registry",instance="c1"}', values: 7x9 stale 0x80}
+      - {series: 'consul_serf_member_flap{job="registry",instance="c1"}', values: 0+1x9 stale 0+1x80}
+    promql_expr_test:
+      - expr: count by (alertname, datacenter) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RegistryNodeFlapping",datacenter="paused"}', value: 1}
+      - expr: ALERTS
+        eval_time: 85m
+        exp_samples: []
+
   - name: HAProxy alerts fire only for the affected proxy
     interval: 1m
     input_series:

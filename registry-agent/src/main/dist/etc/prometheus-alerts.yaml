@@ -61,6 +61,17 @@ groups:
           description: The agent on {{ $labels.instance }} does not respond. While an agent is down, its service instances receive no traffic.
           runbook_url: file:///usr/share/doc/registry-agent/docs/guides/troubleshooting.md#an-agent-is-unreachable
 
+      # consul_serf_member_flap also rises in a slow rolling restart. Only an agent that kept running refutes its failure.
+      - alert: RegistryNodeFlapping
+        expr: max by (datacenter) (increase(consul_gossip_refutations[1h]) + on (job, instance) group_left (datacenter) 0 * max_over_time(consul_members_servers[1h])) >= 3
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A running agent was marked as failed at least three times within an hour.
+          description: A node in {{ $labels.datacenter }} repeatedly fails and recovers without a restart. Search a server's log for `gossip member recovered` to identify it.
+          runbook_url: file:///usr/share/doc/registry-agent/docs/guides/troubleshooting.md#a-node-is-flapping
+
       - alert: RegistryServerLagging
         expr: |
           max by (datacenter) (consul_raft_last_index + on (job, instance) group_left (datacenter) 0 * consul_members_servers)

@@ -89,6 +89,9 @@ final class MonitoringIT {
             assertThat(first.send("PUT", "/v1/agent/service/register", service).isOk()).isTrue();
 
             Set<String> pending = queries();
+            pending.add("consul_serf_member_join >= 2");
+            pending.add("consul_gossip_tolerated_pause == 35000");
+            pending.add("consul_rpc_queries_blocking > 0");
             await().pollInterval(Duration.ofMillis(250))
                     .ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> {
@@ -131,6 +134,7 @@ final class MonitoringIT {
                 .with("bootstrap_expect", 2)
                 .with("retry_join", List.of(joinAddress))
                 .with("retry_interval", "200ms")
+                .with("gossip_lan", Map.of("probe_interval", "7s"))
                 .with("ca_file", certificates.ca().toString())
                 .with("cert_file", certificates.agent().toString())
                 .with("key_file", certificates.agentKey().toString())
