@@ -57,18 +57,22 @@ final class HttpAccessRules {
      * check always applies to {@linkplain BrowserDetector browsers}. Other clients are checked only
      * if they connect from a loopback address and the host could be a public DNS name.
      *
+     * <p>Some programs, such as Deno, look exactly like browsers. Their usual name for the agent in
+     * Compose and Kubernetes, {@code consul}, is therefore accepted, except from a loopback
+     * address: a neighbor on the LAN could rebind that name to a developer's own agent.
+     *
      * @param client the client's address, or null on a Unix socket. A web page cannot reach a Unix
      *     socket.
      */
     @Nullable String hostError(
             @Nullable InetAddress client, UnaryOperator<@Nullable String> headers) {
         String host = hostOf(headers);
+        boolean isLoopback = client != null && client.isLoopbackAddress();
         boolean allowed =
                 hosts.isAllowed(host)
+                        || (!isLoopback && AllowedHosts.normalize(host).equals("consul"))
                         || (!BrowserDetector.isBrowser(headers)
-                                && (client == null
-                                        || !client.isLoopbackAddress()
-                                        || AllowedHosts.isPrivate(host)));
+                                && (!isLoopback || AllowedHosts.isPrivate(host)));
         return allowed
                 ? null
                 : "Host \""

@@ -7,6 +7,7 @@ import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -123,6 +124,36 @@ class HttpAccessRulesTest {
         var spoofingPage =
                 Map.of("Host", "consul", "User-Agent", userAgent, "Accept-Language", "en");
         assertThat(rules.hostError(LOOPBACK, spoofingPage::get)).isNotNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"consul", "consul:8500", "Consul.:8500"})
+    void acceptsNameConsulFromBrowsersExceptOnLoopback(String host) {
+        var deno = Map.of("Host", host, "User-Agent", "Deno/2.8.0", "Accept-Language", "*");
+        assertThat(rules.hostError(REMOTE, deno::get)).isNull();
+        assertThat(isAccepted(host, REMOTE, BROWSER)).isTrue();
+        assertThat(isAccepted(host, InetAddress.ofLiteral("fd00::9"), BROWSER)).isTrue();
+        assertThat(isAccepted(host, null, BROWSER)).as("Unix socket").isTrue();
+        for (String loopback : List.of("127.0.0.1", "127.0.1.1", "::1", "::ffff:127.0.0.1")) {
+            assertThat(rules.hostError(InetAddress.ofLiteral(loopback), deno::get))
+                    .as(loopback)
+                    .contains("allowed_hosts");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"consul-server", "myconsul", "consul.local", "consul.infra.svc", "a.consul"})
+    void rejectsNamesThatResembleConsulFromBrowsers(String host) {
+        assertThat(isAccepted(host, REMOTE, BROWSER)).isFalse();
+    }
+
+    @Test
+    void checksOriginOfRequestsForNameConsul() {
+        var foreign = Map.of("Host", "consul:8500", "Origin", "http://rebound.example");
+        var own = Map.of("Host", "consul:8500", "Origin", "http://consul:8500");
+        assertThat(rules.isCrossSite(foreign::get)).isTrue();
+        assertThat(rules.isCrossSite(own::get)).isFalse();
     }
 
     @Test
