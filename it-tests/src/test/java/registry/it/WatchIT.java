@@ -85,6 +85,29 @@ final class WatchIT {
     }
 
     @Test
+    void eventHandlerReceivesEmptyListAndThenOnlyNewEvents() throws Exception {
+        Path seen = directory.resolve("seen");
+        String past = fireEvent();
+        watch("-type=event", "-name=watched", script("cat >>" + seen).toString());
+        await().untilAsserted(() -> assertThat(lines(seen)).containsExactly("[]"));
+
+        String next = fireEvent();
+
+        await().untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
+        assertThat(lines(seen).getLast()).contains(next).doesNotContain(past);
+        assertThat(agent.cli("watch", "-type=event", "-name=watched").out())
+                .as("without a handler")
+                .contains(past, next);
+    }
+
+    /** Fires an event, and returns its ID once the agent lists it. */
+    private String fireEvent() throws Exception {
+        String id = JSON.readTree(agent.put("/v1/event/fire/watched", "")).get("ID").asText();
+        await().until(() -> agent.get("/v1/event/list").text().contains(id));
+        return id;
+    }
+
+    @Test
     void exitsWhenHandlerFails() throws Exception {
         Process watch = watch("-type=keyprefix", "-prefix=watched/", script("exit 9").toString());
         assertThat(watch.waitFor(WAIT_TIMEOUT.toSeconds(), SECONDS)).isTrue();

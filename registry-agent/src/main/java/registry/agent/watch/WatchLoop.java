@@ -40,7 +40,7 @@ public final class WatchLoop {
      * @param definition a valid watch definition
      * @param pastEvents for an event watch, whether the handler receives the whole event list,
      *     including events that were fired before the watch started. If false, the handler receives
-     *     only new events.
+     *     an empty list for the first result, and then only new events.
      * @param errorListener called after each failed query with the error and the delay until the
      *     retry
      */
@@ -51,9 +51,9 @@ public final class WatchLoop {
             WatchHandler handler,
             BiConsumer<IOException, Duration> errorListener) {
         WatchState state =
-                pastEvents
+                pastEvents || !definition.type().equals("event")
                         ? new WatchState.LastResult()
-                        : WatchState.of(definition.type(), null, _ -> {});
+                        : new WatchState.EmptyThenNewEvents();
         this(definition, agent, handler, state, errorListener, Clock.SYSTEM);
     }
 

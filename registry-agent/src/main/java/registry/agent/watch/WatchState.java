@@ -46,6 +46,21 @@ sealed interface WatchState {
     }
 
     /**
+     * Passes on an empty list for the first result, and then each new event. Consul's first call
+     * replays past events, so handlers such as consul-alerts discard that call.
+     */
+    final class EmptyThenNewEvents implements WatchState {
+        private final SeenEvents seen = new SeenEvents(null, _ -> {});
+
+        @Override
+        public @Nullable JsonNode takeChanges(JsonNode result) {
+            boolean isFirst = seen.isNewWatch;
+            JsonNode unseen = seen.takeChanges(result);
+            return isFirst ? Json.mapper().createArrayNode() : unseen;
+        }
+    }
+
+    /**
      * Passes on each event at most once, even if other members gossip it again after a restart. A
      * new watch skips the events of its first result, which were fired before it started.
      */

@@ -56,14 +56,17 @@ class WatchLoopTest {
     }
 
     private void run(String json) {
+        run(json, WatchState.of(watch(json).type(), saved.get("w"), seen -> saved.put("w", seen)));
+    }
+
+    private void run(String json, WatchState state) {
         var client = RegistryClient.shortLived(agent.uri(), Map.of(), ClientTls.DEFAULT);
         var loop =
                 new WatchLoop(
                         watch(json),
                         client,
                         (index, result) -> handled.add(index + " " + result),
-                        WatchState.of(
-                                watch(json).type(), saved.get("w"), seen -> saved.put("w", seen)),
+                        state,
                         (e, retry) -> {},
                         new SleeplessClock(new VirtualClock(), delays::add));
         thread =
@@ -163,6 +166,21 @@ class WatchLoopTest {
         agent.set(-4, 200, "[{\"ID\":\"b\"},{\"ID\":\"c\"}]");
         assertThat(next()).isEqualTo("-4 [{\"ID\":\"c\"}]");
         assertThat(delays).isEmpty();
+    }
+
+    @Test
+    void passesEmptyEventListOnlyAfterFirstSuccessfulQuery() throws InterruptedException {
+        agent.set(1, 500, "failure");
+        run("{\"type\": \"event\"}", new WatchState.EmptyThenNewEvents());
+        await().until(() -> !delays.isEmpty());
+        assertThat(handled).isEmpty();
+        agent.set(2, 200, "[{\"ID\":\"a\"}]");
+        assertThat(next()).isEqualTo("2 []");
+
+        agent.set(3, 200, "[]");
+        await().until(() -> agent.requests().getLast().endsWith("index=3"));
+        agent.set(4, 200, "[{\"ID\":\"a\"},{\"ID\":\"b\"}]");
+        assertThat(next()).isEqualTo("4 [{\"ID\":\"b\"}]");
     }
 
     // A handler that queries the API itself may have seen the state between the two results.
