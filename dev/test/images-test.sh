@@ -61,6 +61,14 @@ start_agent() {
     await 200 in_agent curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8500/v1/agent/ready
 }
 
+await_line() {
+    local deadline=$((SECONDS + 180))
+    until [[ $("${docker[@]}" logs "$name" 2>/dev/null) == *"$1"* ]]; do
+        ((SECONDS < deadline)) || fail "timed out: expected \"$1\" on standard output"
+        sleep 0.1
+    done
+}
+
 agent_uid() {
     in_agent sh -c 'grep -lx registry /proc/[0-9]*/comm | sed s/comm/status/ | xargs grep ^Uid: | cut -f2'
 }
@@ -72,6 +80,22 @@ test_default_command() {
     await blue "${docker[@]}" run --rm --network "container:$name" registry-agent kv get color
     "${docker[@]}" stop "$name" >/dev/null
     await 0 "${docker[@]}" inspect --format '{{.State.ExitCode}}' "$name"
+}
+
+# Like a Testcontainers fixture, sends one request as soon as its line appears on standard output.
+test_readiness_lines() {
+    local line
+    "${docker[@]}" run --detach --name "$name" --network none registry-agent >/dev/null
+    await_line 'agent: Consul agent running!'
+    in_agent curl -fsS -o /dev/null http://127.0.0.1:8500/v1/agent/self
+    await_line 'agent.server: New leader elected'
+    in_agent curl -fsS -o /dev/null -X PUT http://127.0.0.1:8500/v1/session/create
+    for line in '==> Consul agent running!' 'consul: New leader elected' 'agent.server: cluster leadership acquired' \
+        'agent: Synced node info' "agent: Synced service 'consul'" 'agent: Node info in sync'; do
+        await_line "$line"
+    done
+    in_agent curl -fsS -X PUT -d '{"Name": "web"}' http://127.0.0.1:8500/v1/agent/service/register
+    await_line 'agent: Synced service: service=web'
 }
 
 test_tools_of_consuls_image() {
@@ -206,7 +230,7 @@ test_compose() {
 
 if ((!$#)); then
     set -- default_command tools_of_consuls_image data_dir_owned_by_root privileged_port read_only_with_any_user \
-        root_without_capabilities test_cluster compose
+        root_without_capabilities readiness_lines test_cluster compose
     # Podman has no socket by default.
     [[ ${docker[0]} == *podman ]] || set -- docker_check "$@"
 fi

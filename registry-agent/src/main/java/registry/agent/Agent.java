@@ -75,6 +75,7 @@ public final class Agent implements AgentControl, AutoCloseable {
     private final ClusterComponents cluster;
     private final @Nullable SnapshotScheduler snapshots;
     private final LocalState local;
+    private final ReadinessLog readiness;
     private final HttpApi http;
     private final CertificateExpiryReporter certificates;
     private final DnsServer dns;
@@ -192,6 +193,14 @@ public final class Agent implements AgentControl, AutoCloseable {
                     cluster.members.announce(MembershipView.REJECTED_SERVICE_PREFIX, reason));
             local.onNodeIndex(
                     index -> cluster.members.set(MembershipView.NODE_INDEX, Long.toString(index)));
+            readiness =
+                    new ReadinessLog(
+                            config.node().name(),
+                            config.node().server(),
+                            config.node().devMode(),
+                            cluster::usableLeader);
+            local.setSyncListener(readiness);
+            cluster.onServersChecked(readiness::update);
             http =
                     closer.register(
                             new HttpApi(config, servers, local, cluster.membership, this, metrics));
@@ -308,7 +317,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                 "agent started: node={} data_dir={}",
                 config.node().name(),
                 Objects.toString(config.node().dataDir(), "none"));
-        log.info("Consul agent running!"); // Testcontainers modules wait for this line.
+        readiness.onStarted();
         if (config.ui().enabled() && api != null) {
             log.info("web UI available: url={}/ui/", api.address());
         }

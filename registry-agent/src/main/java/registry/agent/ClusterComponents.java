@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,6 +72,7 @@ final class ClusterComponents {
     private final @Nullable WanDirectory datacenters;
 
     private final RetryingServerClient router;
+    private final LongSupplier raftTerm;
 
     /**
      * Tracks which cluster a client agent belongs to. Null on a server, because a server's cluster
@@ -99,6 +101,7 @@ final class ClusterComponents {
         members = new MemberMetadataPublisher(membership, storage.tokens.nodeSecret());
         members.publish(new TreeMap<>());
         RaftStorage raftStorage = storage.raftStorage;
+        raftTerm = raftStorage == null ? () -> 0 : raftStorage::term;
         if (raftStorage == null) {
             server = null;
             datacenters = null;
@@ -274,6 +277,30 @@ final class ClusterComponents {
                 && router.leaderAddress()
                         .filter(ServerStatusPoller.proposedAddresses(membership)::containsKey)
                         .isPresent();
+    }
+
+    /**
+     * Returns the leader, or empty if it is unknown or not a gossip member, or if the local server
+     * is not {@linkplain Server#isInitialized initialized}.
+     */
+    Optional<ReadinessLog.Leader> usableLeader() {
+        long term = raftTerm.getAsLong();
+        Optional<String> leader = router.leaderAddress();
+        if (leader.isEmpty()
+                || term != raftTerm.getAsLong()
+                || (server != null && !server.isInitialized())) {
+            return Optional.empty();
+        }
+        return membership.all().stream()
+                .filter(peer -> peer.server() && peer.state() == MembershipView.State.ALIVE)
+                .filter(peer ->
+                        IpAddresses.withPort(peer.address(), peer.rpcPort()).equals(leader.get()))
+                .map(peer -> new ReadinessLog.Leader(peer.name(), term))
+                .findFirst();
+    }
+
+    void onServersChecked(Runnable listener) {
+        router.onServersChecked(listener);
     }
 
     /**

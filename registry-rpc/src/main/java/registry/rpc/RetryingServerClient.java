@@ -84,6 +84,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     private volatile boolean needsWakeup;
 
     private volatile boolean checkRequested;
+    private volatile Runnable checkListener = () -> {};
 
     private volatile boolean closed;
 
@@ -250,6 +251,11 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         healthChecks.start();
     }
 
+    /** Sets the listener that runs after each {@link #checkServers}. It must not block. */
+    public final void onServersChecked(Runnable listener) {
+        checkListener = listener;
+    }
+
     /** Requests a health check ahead of schedule, even if the client is idle. Does not block. */
     protected final void requestHealthCheck() {
         checkRequested = true;
@@ -279,6 +285,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         if (!idle || checkRequested || nowNanos - nextCheckNanos >= 0) {
             checkRequested = false;
             nextCheckNanos = nowNanos + TimeUnit.MILLISECONDS.toNanos(checkServers(idle));
+            checkListener.run();
         }
         return Duration.ofNanos(nextCheckNanos - nowNanos);
     }

@@ -29,6 +29,7 @@ import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.rpc.WriteContext;
 import registry.server.acl.AclFeature;
+import registry.server.acl.AclTables;
 import registry.server.acl.PrimaryDatacenter;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogTable;
@@ -356,6 +357,19 @@ public final class Server implements ServerClient, AutoCloseable {
     @Override
     public Freshness freshness() {
         return Freshness.of(consensus.lastContactMillis());
+    }
+
+    /**
+     * Returns whether the local state is current and has the entries that the leader creates on its
+     * own: this server's live node, its {@code consul} service and, with ACLs, the initial tokens.
+     */
+    public boolean isInitialized() {
+        State state = store.current();
+        String node = context.config().nodeName();
+        return freshness() == Freshness.CURRENT
+                && CatalogTable.instance(state, node, "consul") != null
+                && !CatalogTable.hasFailed(state, node)
+                && (!context.config().acl().enabled() || AclTables.isInitialized(state, ""));
     }
 
     @Override

@@ -99,6 +99,7 @@ final class CatalogSync implements AutoCloseable {
     private volatile boolean closed;
     private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
     private volatile LongConsumer nodeIndexListener = _ -> {};
+    private volatile SyncListener syncListener = new SyncListener() {};
 
     /**
      * Why this agent cannot count on its node name, or null if it can. It is not null at first, so
@@ -132,6 +133,8 @@ final class CatalogSync implements AutoCloseable {
      */
     private boolean hasSynced;
 
+    private boolean hasReportedSync;
+
     /** Whether the node's current rejection is for a valid token that lacks permission. */
     private boolean isNodeDenied;
 
@@ -162,6 +165,10 @@ final class CatalogSync implements AutoCloseable {
 
     void onNodeIndex(LongConsumer listener) {
         nodeIndexListener = listener;
+    }
+
+    void setListener(SyncListener listener) {
+        syncListener = listener;
     }
 
     Optional<String> nameProblem() {
@@ -240,8 +247,22 @@ final class CatalogSync implements AutoCloseable {
                 groups.remove();
             }
         }
+        if (!hasReportedSync && isSettled()) {
+            hasReportedSync = true;
+            syncListener.onNodeSynced();
+        }
         fullSync.wakeWhenDue(now, loop::wake);
         return Loop.UNTIL_WOKEN;
+    }
+
+    /** Returns whether the node is registered, and the pushes of a full sync have ended. */
+    private boolean isSettled() {
+        return hasSynced
+                && nameProblem == null
+                && !rejections.containsKey(NODE)
+                && !paused
+                && dirty.isEmpty()
+                && inFlight.isEmpty();
     }
 
     // Pushes
@@ -346,6 +367,9 @@ final class CatalogSync implements AutoCloseable {
         CatalogWrite write = push.remaining().removeFirst();
         copy.apply(write);
         fullSync.onWritten(write);
+        if (write instanceof CatalogWrite.Register register && register.service() != null) {
+            syncListener.onServiceSynced(register.service().id());
+        }
         sendNext(push);
     }
 
@@ -585,6 +609,7 @@ final class CatalogSync implements AutoCloseable {
             isNodeDenied = error.kind() == ApiException.Kind.FORBIDDEN && !isTokenUnknown;
             boolean isNameTaken = hasOtherOwner || error.kind() == ApiException.Kind.NAME_RESERVED;
             nameProblem = isNameTaken ? error.text() : null;
+            syncListener.onNodeRejected();
         }
         String reason;
         if (isTokenUnknown) {

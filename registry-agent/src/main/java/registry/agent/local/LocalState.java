@@ -161,6 +161,11 @@ public final class LocalState implements AutoCloseable {
         catalogSync.onNodeIndex(listener);
     }
 
+    /** Sets the observer of anti-entropy. Call this before {@link #startSync}. */
+    public void setSyncListener(SyncListener listener) {
+        catalogSync.setListener(listener);
+    }
+
     /**
      * Returns a reason while the node name is reserved for another installation, and until the
      * servers have responded to the first sync of the node. Other rejections do not count.

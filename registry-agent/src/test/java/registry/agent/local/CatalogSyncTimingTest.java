@@ -1,5 +1,6 @@
 package registry.agent.local;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -28,6 +29,7 @@ import registry.server.members.AgentNodeEndpoint;
 
 /** Tests when full syncs run. All times are virtual, in milliseconds since the start of a test. */
 class CatalogSyncTimingTest {
+    private static final String DENIED_SERVICE = "denied";
     private static final Duration START = Duration.ofHours(1);
     private static final RandomGenerator NO_LATENCY = () -> 0;
     private static final RandomGenerator HALF_JITTER =
@@ -224,6 +226,63 @@ class CatalogSyncTimingTest {
         assertThat(catalog.writes).isOne();
     }
 
+    @Test
+    void reportsNodeOnceAndOnlyAfterItsServices() {
+        List<String> events = listen();
+        register("web");
+        writeErrors.addAll(List.of(Kind.NO_LEADER, Kind.NO_LEADER));
+        start();
+        assertThat(events).isEmpty();
+
+        runUntil(600_000);
+
+        assertThat(events).containsExactly("service web", "node");
+    }
+
+    @Test
+    void reportsDeniedNodeAsSyncedOnlyWhenItIsAccepted() {
+        List<String> events = listen();
+        removeNode();
+        writeErrors.add(Kind.FORBIDDEN);
+        start();
+        assertThat(events).containsExactly("rejected");
+
+        runUntil(60_000);
+
+        assertThat(events).containsExactly("rejected", "node");
+    }
+
+    @Test
+    void reportsNodeAlthoughAServiceIsRejected() {
+        List<String> events = listen();
+        register(DENIED_SERVICE);
+        start();
+
+        assertThat(events).containsExactly("node");
+    }
+
+    private List<String> listen() {
+        List<String> events = new ArrayList<>();
+        sync.setListener(
+                new SyncListener() {
+                    @Override
+                    public void onNodeSynced() {
+                        events.add("node");
+                    }
+
+                    @Override
+                    public void onNodeRejected() {
+                        events.add("rejected");
+                    }
+
+                    @Override
+                    public void onServiceSynced(String serviceId) {
+                        events.add("service " + serviceId);
+                    }
+                });
+        return events;
+    }
+
     private void start() {
         sync.start(_ -> {}, _ -> {});
         clock.advance(Duration.ZERO);
@@ -270,7 +329,8 @@ class CatalogSyncTimingTest {
     private ApiResponse call(ServerRequest request) {
         Kind error = null;
         if (request.isWrite()) {
-            error = writeErrors.poll();
+            boolean isDenied = new String(request.body(), UTF_8).contains(DENIED_SERVICE);
+            error = isDenied ? Kind.FORBIDDEN : writeErrors.poll();
         } else if (request.minIndex() > 0) {
             error = watchErrors.poll();
         } else if (request.route() == AgentNodeEndpoint.SERVICES) {

@@ -182,7 +182,7 @@ final class JraftStateMachine extends StateMachineAdapter {
             return;
         }
         lastWonTerm = term;
-        log.info("cluster leadership acquired: term={} reason=\"{}\"", term, electionReason);
+        log.info("election won: term={} reason=\"{}\"", term, electionReason);
         listener.electionWon();
     }
 

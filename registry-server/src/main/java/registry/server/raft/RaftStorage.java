@@ -335,6 +335,11 @@ public final class RaftStorage {
         return raftLog;
     }
 
+    /** Returns the current Raft term, without blocking. */
+    public long term() {
+        return hardState.getTerm();
+    }
+
     HardState hardState() {
         return hardState;
     }
