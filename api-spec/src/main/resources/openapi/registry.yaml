@@ -4591,7 +4591,7 @@ components:
               Text: {type: string, description: A sentence without final punctuation.}
               Command: {type: string, description: The shell command for this step. May be empty.}
         Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started. Null if the time is unknown.}
-        Dismissible: {type: boolean, description: 'Whether `PUT /v1/health/dismiss/{id}` can end the problem.'}
+        Dismissible: {type: boolean, description: 'Whether `PUT /v1/health/dismiss/{id}` can end the problem. Always `false` without a leader.'}
         Services: {type: array, items: {type: string}, description: Names of the affected services.}
         Causes: {type: array, items: {$ref: '#/components/schemas/HealthCause'}, description: 'The failing checks, up to a maximum of five.'}
         Symptoms:

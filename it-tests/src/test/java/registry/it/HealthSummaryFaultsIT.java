@@ -228,7 +228,9 @@ final class HealthSummaryFaultsIT {
         browser.open(uiNode.client().agent() + "/ui/#/services");
         browser.awaitText(".name-cell", "search");
         browser.awaitText("[role=alert]", "The cluster has no leader");
-        assertThat(uiNode.cli("why", "search").all()).contains("no leader", "search is healthy");
+        browser.awaitText("[role=alert]", "Start s1 and s2");
+        assertThat(uiNode.cli("why", "search").all())
+                .contains("no leader", "Start s1 and s2", "search is healthy");
         await().until(() -> cluster.node("s3").agent().log().contains("The cluster has no leader"));
         cluster.restart(dead);
     }

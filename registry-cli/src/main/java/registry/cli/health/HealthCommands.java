@@ -152,10 +152,7 @@ public final class HealthCommands {
         var formatter = new HealthFormatter(ZonedDateTime.now(ZoneId.systemDefault()));
         boolean hasLeader = summary.leader();
         if (!hasLeader) {
-            summary.problems().stream()
-                    .limit(1)
-                    .forEach(problem -> terminal.printError(formatter.heading(problem).text()));
-            terminal.printError(HealthFormatter.LAST_KNOWN_STATE);
+            formatter.leaderlessWarning(summary).forEach(line -> terminal.printError(line.text()));
         }
         boolean isService = !isNode && summary.serviceState(name).isPresent();
         NodeDiagnosis node = isService ? null : diagnoseNode(name, summary, formatter, agent);

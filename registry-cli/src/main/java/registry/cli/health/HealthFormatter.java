@@ -22,6 +22,7 @@ import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Totals;
 
 /**
@@ -59,6 +60,16 @@ record HealthFormatter(ZonedDateTime now) {
         } else if (totals != null && problems.isEmpty()) {
             lines.addAll(checked(summary, totals));
         }
+        return lines;
+    }
+
+    /** Returns the outages of the servers with their advice, for {@code registry why}. */
+    List<Line> leaderlessWarning(HealthSummary summary) {
+        var lines = new ArrayList<Line>();
+        summary.problems().stream()
+                .filter(each -> each.subject() == Subject.SERVERS && each.state() == State.DOWN)
+                .forEach(each -> lines.addAll(problem(each)));
+        lines.add(Line.plain(LAST_KNOWN_STATE));
         return lines;
     }
 

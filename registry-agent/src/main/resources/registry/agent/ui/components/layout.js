@@ -126,8 +126,10 @@ function StaleDataBanner({showsSummary}) {
     let text;
     if (hasNoLeader()) {
         const {Message, Problems} = healthSummary();
-        const detail = Problems.find(problem => problem.Kind === 'no_leader')?.Detail;
-        const cause = showsSummary ? '' : [Message, detail].filter(Boolean).map(sentence).join('');
+        const {Detail, Advice = []} = Problems.find(problem => problem.Kind === 'no_leader') ?? {};
+        const steps = Advice.map(({Text, Command}) => Command ? `${Text}: ${Command}` : Text);
+        const parts = showsSummary ? [] : [Message, Detail, ...steps];
+        const cause = parts.filter(Boolean).map(sentence).join('');
         const time = lastLeaderContact() > 0 ? `, from ${formatTime(lastLeaderContact())}` : '';
         text = `${cause}Showing the last known state${time}.`;
     } else if (error) {

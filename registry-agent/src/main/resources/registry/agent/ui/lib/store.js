@@ -232,9 +232,14 @@ async function fetchSummary(signal) {
     }
 }
 
-/** Adds the previous problems and states to a summary that no server has evaluated. */
+/**
+ * Adds the previous problems and states to a summary that no server has evaluated. Their advice is
+ * dropped, because it may need a leader.
+ */
 function withLastKnownState(next, previous) {
-    const lastProblems = previous?.Problems.filter(problem => problem.Subject !== 'servers') ?? [];
+    const lastProblems = (previous?.Problems ?? [])
+        .filter(problem => problem.Subject !== 'servers')
+        .map(problem => ({...problem, Advice: [], Dismissible: false}));
     const Problems = [...next.Problems, ...lastProblems];
     const {ServiceStates, ServerStates} = previous ?? {};
     return {...previous, disconnected: false, ...next, Problems, ServiceStates, ServerStates};

@@ -11,7 +11,7 @@ import {
 import {html} from '../lib/html.js';
 import {kvTransaction} from '../lib/kv.js';
 import {matches} from '../lib/search.js';
-import {query} from '../lib/store.js';
+import {hasNoLeader, query} from '../lib/store.js';
 import {problemsOf, serviceState} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {DocsLink} from '../components/docs.js';
@@ -44,7 +44,7 @@ function Report({report, search}) {
     const controls = report.running
         ? html`<${ExternalLink} href=${report.statsPage}>HAProxy statistics<//>`
         // Dismissing a problem also removes the report.
-        : !problems.some(problem => problem.Dismissible)
+        : !hasNoLeader() && !problems.some(problem => problem.Dismissible)
             && html`<${RemoveReportAction} reportKey=${report.key}/>`;
     return html`
         <${Section} title=${title} controls=${controls}>

@@ -4,7 +4,7 @@ import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
 import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {SERF_HEALTH} from '../lib/status.js';
-import {query} from '../lib/store.js';
+import {hasNoLeader, query} from '../lib/store.js';
 import {nodeStatus, problemsOf, serverState} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {RecentChanges} from '../components/change-list.js';
@@ -80,7 +80,7 @@ function NodeDetails({result, checks, history, search}) {
 /** Removes a node whose agent has failed, or an external node, which has no agent. */
 function RemoveNodeAction({name, checks}) {
     const agentCheck = checks.find(check => check.CheckID === SERF_HEALTH);
-    if (agentCheck?.Status === 'passing') {
+    if (agentCheck?.Status === 'passing' || hasNoLeader()) {
         return null;
     }
     const body = JSON.stringify({Node: name});

@@ -69,7 +69,7 @@ public final class ClusterFindings {
                                     List.of(
                                             new Advice(
                                                     "Decide which cluster to keep, and save a snapshot of both",
-                                                    ""),
+                                                    "registry snapshot save -stale FILE"),
                                             new Advice(
                                                     "Then run on each server of the cluster that you do not keep",
                                                     "registry leave"),

@@ -173,6 +173,9 @@ final class HealthEvaluator {
                 .forEach(impact -> nodeProblem(impact, hasServersProblem).ifPresent(problems::add));
         services.values().forEach(service -> ownProblem(service).ifPresent(problems::add));
         problems.replaceAll(this::withoutPlannedRisks);
+        if (!servers.hasLeader()) {
+            problems.replaceAll(LeaderlessAdvice::filter);
+        }
         problems.sort(
                 Comparator.comparing(Problem::state)
                         .thenComparing(Problem::subject)

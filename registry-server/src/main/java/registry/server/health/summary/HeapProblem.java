@@ -44,11 +44,14 @@ final class HeapProblem {
                                         ? "server " + worst.node()
                                         : "a server whose name is hidden by ACLs",
                                 100 * worst.usedBytes() / worst.maxBytes());
-        String remedy =
-                "Delete data, %s. To apply a larger heap on %s, restart one server at a time"
-                        .formatted(
-                                HeapMonitor.ADVICE,
-                                names.isEmpty() ? "that server" : HealthMessages.joinNames(names));
+        String target = names.isEmpty() ? "that server" : HealthMessages.joinNames(names);
+        String enlargeHeap =
+                "On %s, %s. Then restart one server at a time"
+                        .formatted(target, HeapMonitor.ADVICE);
+        List<Advice> advice =
+                List.of(
+                        new Advice(enlargeHeap, ""),
+                        new Advice("Or delete data. To list the keys", "registry kv get -keys"));
         Problem problem =
                 pressure.rejectsNewKeys()
                         ? Problem.of(
@@ -65,6 +68,6 @@ final class HeapProblem {
                                         "A server is running out of memory",
                                         usage + ", and new keys will be rejected above 62.5%")
                                 .withSymptoms(List.of(RISK));
-        return Optional.of(problem.withAdvice(List.of(new Advice(remedy, ""))));
+        return Optional.of(problem.withAdvice(advice));
     }
 }

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -18,15 +20,21 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.ErrorTexts;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
+import registry.common.acl.Authorizer;
 import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.server.TestServer;
+import registry.server.TestServer.FakeMembers;
+import registry.server.feature.HeapAdmission.Pressure;
+import registry.server.feature.HeapAdmission.Usage;
 import registry.server.health.summary.Servers.Absence;
 import registry.server.health.summary.Servers.Absent;
 import registry.server.state.State;
@@ -90,6 +98,55 @@ class HealthEvaluatorTest {
                 .flatMap(Problem::advice)
                 .map(HealthSummary.Advice::command)
                 .containsOnlyOnce("registry force-leave a");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "force-leave a",
+                "force-leave b",
+                "force-leave replaced",
+                "before force-leave",
+                "maint -disable",
+                "delete data",
+                "Delete the keys",
+                "dismissible=true"
+            })
+    void advisesStepThatNeedsLeaderOnlyWithLeader(String step) {
+        register("web@a=passing a=critical b=flapping c=maintenance db@d=maintenance");
+        register("mail@gone=passing gone=passing");
+        test.deregister("{\"Node\": \"gone\"}");
+        test.put("registry-haproxy/a/huge", "{\"services\":[" + "{},".repeat(170_000) + "{}]}");
+        var members = new FakeMembers();
+        String rejection = ErrorTexts.NAME_RESERVED + ". Run: registry force-leave replaced";
+        members.put(
+                "replaced",
+                "10.0.0.1",
+                0,
+                MembershipView.State.ALIVE,
+                "",
+                Map.of(MembershipView.REJECTED_SERVICE_PREFIX, rejection));
+        var others =
+                new ArrayList<>(
+                        MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, Instant.now()));
+        var pressure = new Pressure(List.of(new Usage("s1", 100, 70)), true);
+        HeapProblem.of(pressure, Authorizer.ALLOW_ALL).ifPresent(others::add);
+
+        List<Problem> withLeader = problems(/* hasLeader= */ true, others);
+        List<Problem> withoutLeader = problems(/* hasLeader= */ false, others);
+
+        assertThat(withLeader.toString()).contains(step);
+        assertThat(withoutLeader.toString())
+                .doesNotContain(step, "command=registry ")
+                .contains("Check the agent's log on a", "add memory", "Start gone again");
+        assertThat(withoutLeader)
+                .map(Problem::id)
+                .containsAll(withLeader.stream().map(Problem::id).toList());
+    }
+
+    private List<Problem> problems(boolean hasLeader, List<Problem> others) {
+        var servers = new Servers(hasLeader, 3, new TreeMap<>(), new TreeSet<>());
+        return evaluator(test.state(), servers).evaluate(others).problems();
     }
 
     @Test
@@ -258,11 +315,15 @@ class HealthEvaluatorTest {
     }
 
     private static HealthSummary summaryOf(Servers servers) {
+        return evaluator(State.empty(), servers).evaluate(List.of());
+    }
+
+    private static HealthEvaluator evaluator(State state, Servers servers) {
         Instant now = Instant.now();
         var observed =
                 new Observations(
                         now, servers, Set.of(), _ -> now, _ -> true, FailureTimeouts.DEFAULT);
-        return new HealthEvaluator(State.empty(), observed, "").evaluate(List.of());
+        return new HealthEvaluator(state, observed, "");
     }
 
     private static List<String> messages(HealthSummary summary) {
