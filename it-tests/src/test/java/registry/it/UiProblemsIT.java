@@ -175,6 +175,20 @@ final class UiProblemsIT {
     }
 
     @Test
+    void showsErrorBelowShortHeadlineAndDropsEarlierAdvice() {
+        var problems = List.of(problem(Kind.NODE_LEFT, true));
+        replaceSummary(summary(true, problems));
+        assertCards("#/", problems);
+
+        browser.value("window.fetch = async () => new Response('No server', {status: 500})");
+
+        browser.awaitText("h1", "The health summary is unavailable");
+        assertThat(browser.texts(".problem-detail"))
+                .containsExactly("No server", problems.getFirst().detail());
+        assertThat(browser.texts(".advice, .problem button")).isEmpty();
+    }
+
+    @Test
     void showsDisappearedServiceAsDownUntilDismissed() throws Exception {
         agent.putJson(
                 "/v1/catalog/register",

@@ -38,7 +38,7 @@ public final class HealthCommands {
     private static final String WHY_ERROR = "Error querying health";
     private static final String MAX_NODE_CHANGES = "3";
 
-    private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(8);
 
     // Exit codes of "status" and "why", as defined for Nagios and Icinga plugins.
     private static final int WARNING = 1;

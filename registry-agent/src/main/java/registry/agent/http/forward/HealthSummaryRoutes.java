@@ -23,10 +23,15 @@ import registry.server.health.summary.HealthSummaryEndpoint;
 /** The {@code /v1/health/summary} endpoint, which reports the overall health of the cluster. */
 record HealthSummaryRoutes(ForwardingHandler forwarder) {
     /**
-     * The timeout for each of the two attempts to fetch the summary. The first attempt queries the
-     * leader, and the second queries any server.
+     * The timeout of an attempt that has a fallback: another attempt, or a known cause to report.
      */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(1);
+
+    /**
+     * The timeout of an attempt without a fallback, which allows for a busy server. Both attempts
+     * must fit in the eight seconds that {@code registry status} and the web UI wait.
+     */
+    private static final Duration FINAL_ATTEMPT_TIMEOUT = Duration.ofSeconds(5);
 
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.SERVERS, RouteFlag.NAMESPACED)
@@ -50,9 +55,11 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
         ServerClient servers = forwarder.servers(request);
 
         for (Consistency consistency : List.of(Consistency.DEFAULT, Consistency.STALE)) {
+            boolean hasFallback =
+                    consistency == Consistency.DEFAULT || servers.clusterProblem().isPresent();
+            Duration timeout = hasFallback ? ATTEMPT_TIMEOUT : FINAL_ATTEMPT_TIMEOUT;
             try {
-                return ApiResponse.json(
-                        servers.call(query.with(consistency), ATTEMPT_TIMEOUT).body());
+                return ApiResponse.json(servers.call(query.with(consistency), timeout).body());
             } catch (ApiException e) {
                 if (e.kind() != ApiException.Kind.NO_LEADER
                         && e.kind() != ApiException.Kind.TIMEOUT) {
@@ -82,7 +89,7 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
         }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
-                "No server with current data is responding to this agent; known servers: %s. %s"
+                "No server with current data is responding to this agent; known servers: %s. They may be overloaded or unreachable. %s"
                         .formatted(servers.peers(), ServerStatus.CONNECTION_ADVICE));
     }
 }

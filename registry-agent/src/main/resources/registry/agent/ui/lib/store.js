@@ -247,9 +247,24 @@ function withLastKnownState(next, previous) {
 
 function summaryOfError(error) {
     const Message = messageOf(error);
-    return error.status === 403
-        ? {State: 'unknown', Message, Leader: true, Complete: false, Problems: []}
-        : {State: 'down', Message, Leader: false, Problems: [], disconnected: !error.status};
+    if (error.status === 403) {
+        return {State: 'unknown', Message, Leader: true, Complete: false, Problems: []};
+    }
+    if (!error.status) {
+        return {State: 'down', Message, Leader: false, Problems: [], disconnected: true};
+    }
+    const problem = {
+        ID: 'servers',
+        Kind: 'no_leader',
+        Subject: 'servers',
+        State: 'down',
+        Title: 'The health summary is unavailable',
+        Detail: Message,
+        Advice: [],
+        Causes: [],
+        Services: [],
+    };
+    return {State: 'down', Message: problem.Title, Leader: false, Problems: [problem]};
 }
 
 async function fetchResult(path, signal) {
