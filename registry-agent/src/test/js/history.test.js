@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
 import {
+    checkLabel,
     describeChange,
     groupChanges,
     leaderlessPeriods,
@@ -174,4 +175,27 @@ test('groupChanges does not pair a recovery with the last state of a longer inci
         stateChange(0, 'healthy', 'down'),
     );
     assert.deepEqual(groups, [[46], [41], [0]]);
+});
+
+test('groupChanges sorts rows by time although changes were recorded late', () => {
+    const randomChange = () =>
+        change(randomInt(50), pick(['', '', 'http', 'disk', '_service_state']), '', 'critical');
+    const assertNewestFirst = changes => {
+        const shown = changes.map(each => each.Time);
+        assert.deepEqual(shown, shown.toSorted().toReversed());
+    };
+    for (const changes of times(200, () => times(12, randomChange))) {
+        const groups = groupChanges(changes);
+        assertNewestFirst(groups.map(group => group.changes[0]));
+        groups.filter(group => group.routine).forEach(group => assertNewestFirst(group.changes));
+        assert.equal(groups.flatMap(group => group.changes).length, changes.length);
+    }
+});
+
+test('checkLabel distinguishes checks that have the default name', () => {
+    const label = (CheckID, Name) => checkLabel({CheckID, Name, ServiceName: 'web'});
+    assert.equal(label('service:web:1', 'Disk space'), 'Disk space');
+    assert.equal(label('service:web:2', 'Service \'web\' check'), 'service:web:2');
+    assert.equal(label('_service_maintenance:web', 'Service Maintenance Mode'), '');
+    assert.equal(label('', ''), '');
 });

@@ -189,6 +189,32 @@ final class UiProblemsIT {
     }
 
     @Test
+    void namesChangedCheckAndKeepsItsOutageRedWithoutLeader() throws Exception {
+        String registration =
+                """
+                {"Node": "far", "Address": "10.0.0.2", "Service": {"Service": "queue"},
+                 "Check": {"Name": "Backlog", "ServiceID": "queue", "Status": "%s"}}
+                """;
+        agent.putJson("/v1/catalog/register", registration.formatted("passing"));
+        agent.putJson("/v1/catalog/register", registration.formatted("critical"));
+        browser.value("location.hash = '#/nodes/far'");
+        browser.awaitText("button.destructive", "Remove node");
+        browser.awaitText(".change .subject", "on far, Backlog");
+        String bar = "document.querySelector('.bars .critical')";
+        browser.awaitTrue(bar + " !== null");
+        String fill = "getComputedStyle(%s).fill".formatted(bar);
+        String red = browser.value(fill).asText();
+
+        replaceSummary(summary(false, List.of(problem(Kind.NO_LEADER, true))));
+
+        browser.awaitText("[role=alert]", "Look: here");
+        assertThat(browser.value(fill).asText()).startsWith("rgb").isEqualTo(red);
+        assertThat(browser.texts("button.destructive")).isEmpty();
+        agent.putJson("/v1/catalog/deregister", "{\"Node\": \"far\", \"ServiceID\": \"queue\"}");
+        agent.putJson("/v1/catalog/deregister", "{\"Node\": \"far\"}");
+    }
+
+    @Test
     void showsDisappearedServiceAsDownUntilDismissed() throws Exception {
         agent.putJson(
                 "/v1/catalog/register",

@@ -3,6 +3,7 @@ import {useState} from '../vendor/preact.js';
 import {firstLine, formatDuration, nameList, plural} from '../lib/format.js';
 import {
     changeTerms,
+    checkLabel,
     describeChange,
     groupChanges,
     isElection,
@@ -57,9 +58,10 @@ function Subject({change}) {
             ${showsCheck && html` <small><${Name} text=${change.Name}/></small>`}`;
     }
     const instance = `${ServiceID === ServiceName ? '' : `${ServiceID} `}on ${Node}`;
+    const label = [instance, checkLabel(change)].filter(Boolean).join(', ');
     return html`
         <${Link} href=${instanceHref(ServiceName, Node, ServiceID)} text=${ServiceName}/>${' '}
-        <small><${Name} text=${instance}/></small>`;
+        <small><${Name} text=${label}/></small>`;
 }
 
 /**

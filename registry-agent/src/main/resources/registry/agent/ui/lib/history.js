@@ -39,6 +39,17 @@ export const changeTerms = change => [
     `node:${change.Node}`,
 ];
 
+/**
+ * Returns the label of an instance's check, or '' for a registration or maintenance. The unnamed
+ * checks of a service share a default name, so their label is their ID.
+ */
+export function checkLabel({CheckID, Name, ServiceName}) {
+    if (!CheckID || isMaintenanceCheck(CheckID)) {
+        return '';
+    }
+    return Name && Name !== `Service '${ServiceName}' check` ? Name : CheckID;
+}
+
 const withReason = (text, reason) => reason ? `${text}: ${reason}` : text;
 
 /** Returns the status after a change, and a description of the change. */
@@ -113,7 +124,7 @@ const isRecoveryFrom = ({changes: [latest, ...others]}, change) => others.length
 /**
  * Groups consecutive routine changes, consecutive changes of the same check, and each recovery of a
  * service with its incident, if that had only one state. Changes of service states do not
- * interrupt other groups.
+ * interrupt other groups. The groups are sorted by time, newest first.
  *
  * @returns {{routine: boolean, changes: object[]}[]}
  */
@@ -134,9 +145,14 @@ export function groupChanges(changes) {
             groups.push({routine, changes: [change]});
         }
     }
-    return groups.flatMap(group => group.routine && group.changes.length < MIN_COLLAPSED_CHANGES
-        ? group.changes.map(change => ({routine: false, changes: [change]}))
-        : group);
+    // The history is in the order of recording, but an agent can report a change long after it.
+    const newestFirst = (one, other) => Date.parse(other.Time) - Date.parse(one.Time);
+    groups.filter(group => group.routine).forEach(group => group.changes.sort(newestFirst));
+    return groups
+        .flatMap(group => group.routine && group.changes.length < MIN_COLLAPSED_CHANGES
+            ? group.changes.map(change => ({routine: false, changes: [change]}))
+            : group)
+        .sort((one, other) => newestFirst(one.changes[0], other.changes[0]));
 }
 
 /**
