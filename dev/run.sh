@@ -248,7 +248,13 @@ supervise_watch() {
     if is_running watch; then
         is_running agent1 && return
         terminate KILL "${pids[watch]}"
-        log "the watch and the web UI are unavailable until you run: dev/run.sh start host1"
+        log "the watch is unavailable until you run: dev/run.sh start host1"
+        local n
+        for n in 2 3; do
+            is_running "agent$n" || continue
+            log "host$n also serves the web UI: http://127.0.0.$n:${ports[http]}/ui/"
+            break
+        done
     elif is_running agent1 && get "127.0.0.1:${ports[http]}/v1/health/service/web?stale" >/dev/null; then
         start_process watch
     fi

@@ -140,6 +140,8 @@ final class MakeRunIT {
         String web1 = "server \\S+ 127\\.0\\.0\\.1:80\\d\\d(?!.*disabled)";
         assertThat(read("haproxy.cfg")).containsPattern(web1);
         assertThat(sh("dev/run.sh kill host1", 0)).contains("host1 is marked as failed");
+        await().until(() -> output().contains("host2 also serves the web UI"));
+        sh("curl -fs --noproxy '*' " + printed("also serves the web UI: (.*)"), 0);
         // registry-haproxy can learn of this failure only from another agent.
         await().untilAsserted(() -> assertThat(read("haproxy.cfg")).doesNotContainPattern(web1));
     }
