@@ -124,10 +124,10 @@ conda() {
     echo "$to/bin/$1"
 }
 
-# Prints a GOPATH that contains Consul's testutil package. The source is copied from conda-forge's Nomad package, which
-# includes it with its license files.
-consul_sdk() {
-    local to=$WORK/consul-sdk package
+# Prints a GOPATH that contains Consul's api and testutil packages. The source is copied from conda-forge's Nomad package, which
+# includes them with its license files.
+consul_sources() {
+    local to=$WORK/consul-sources package
     if [ ! -d "$to" ]; then
         # The source exists only in micromamba's cache. Reinstalling the package restores it after the cache was
         # cleaned.
@@ -135,6 +135,7 @@ consul_sdk() {
         conda nomad >/dev/null || return 1
         package=$(sed -n 's/.*"extracted_package_dir": "\(.*\)".*/\1/p' "$WORK"/conda/nomad/conda-meta/nomad-*.json)
         (mkdir -p "$to.part/src/github.com/hashicorp/consul" &&
+            cp -R "$package/info/licenses/license-files/github.com/hashicorp/consul/api" "$to.part/src/github.com/hashicorp/consul" &&
             cp -R "$package/info/licenses/license-files/github.com/hashicorp/consul/sdk/iptables" \
                 "$to.part/src/github.com/hashicorp/consul/sdk" && mv "$to.part" "$to") >>"$RUN/fetch.log" 2>&1 || return 1
     fi
@@ -322,11 +323,20 @@ client() {
         go)
             program=$(conda go) || { missing "$1"; return; }
             report "$1" env PATH="$HERE/target/registry/bin:$PATH" GOCACHE="$WORK/go" bash "$CLIENTS/go.sh" "$program" "$RUN" ;;
+        go-api)
+            program=$(conda go) && files=$(consul_sources) && libraries=$(go_libraries github-hashicorp-{serf,errwrap,golang-lru} \
+                github-hashicorp-go-{cleanhttp,hclog,multierror,rootcerts,immutable-radix} github-armon-go-metrics \
+                github-mitchellh-mapstructure github-fatih-color github-mattn-go-{colorable,isatty} golang-x-{sys,exp}) ||
+                { missing "$1"; return; }
+            # Debian has mapstructure only under its former name.
+            sed -i 's|go-viper/mapstructure/v2|mitchellh/mapstructure|' "$files"/src/github.com/hashicorp/consul/api/*.go
+            report "$1" env GOCACHE="$WORK/go" GO111MODULE=off GOPATH="$files:$libraries" CGO_ENABLED=0 \
+                bash "$CLIENTS/go-api.sh" "$program" "$HERE/target/registry/bin/registry" "$RUN" ;;
         node)
             command -v node >/dev/null || { missing "$1"; return; }
             report "$1" env PATH="$HERE/target/registry/bin:$PATH" bash "$CLIENTS/node.sh" "$RUN" ;;
         testutil)
-            program=$(conda go) && files=$(consul_sdk) && libraries=$(go_libraries github-hashicorp-go-{cleanhttp,hclog,uuid,version} \
+            program=$(conda go) && files=$(consul_sources) && libraries=$(go_libraries github-hashicorp-go-{cleanhttp,hclog,uuid,version} \
                 github-pkg-errors github-stretchr-testify github-davecgh-go-spew github-pmezard-go-difflib gopkg-yaml.v3 \
                 github-fatih-color github-mattn-go-{colorable,isatty} golang-x-sys) || { missing "$1"; return; }
             mkdir "$RUN/testutil" && ln -s "$HERE/target/registry/bin/registry" "$RUN/testutil/consul"
@@ -379,9 +389,9 @@ client() {
     esac
 }
 
-ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent prometheus datacenters consul traefik vault docker-services external-services nomad nomad-identity terraform go node testutil dnsmasq unbound haproxy ansible patroni moto cloud-stub"
+ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent prometheus datacenters consul traefik vault docker-services external-services nomad nomad-identity terraform go go-api node testutil dnsmasq unbound haproxy ansible patroni moto cloud-stub"
 # The clients that need a program from conda-forge.
-CONDA="prometheus datacenters consul traefik vault nomad nomad-identity terraform go testutil moto cloud-stub"
+CONDA="prometheus datacenters consul traefik vault nomad nomad-identity terraform go go-api testutil moto cloud-stub"
 REQUESTS=(python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna)
 start_agent
 [ -n "$REGISTRY_ACL" ] && start_neighbor

@@ -362,14 +362,23 @@ paths:
       summary: List the services of a gateway
       description: Always returns `null`, because gateways are not supported.
       parameters:
-        - $ref: '#/components/parameters/pretty'
         - $ref: '#/components/parameters/dc'
+        - $ref: '#/components/parameters/index'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/stale'
+        - $ref: '#/components/parameters/consistent'
+        - $ref: '#/components/parameters/pretty'
       responses:
         '200':
           description: Success.
+          headers:
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
               schema: {type: 'null'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/internal/ui/indexes:
     get:
       operationId: uiIndexes
@@ -2369,7 +2378,7 @@ paths:
       description: |-
         Queries all live members and reports how many of them have each key. The request waits at most 10 seconds for
         their responses. There is no separate WAN keyring. The WAN entry in the response lists the keys that the
-        servers of this datacenter have in their LAN keyring.
+        servers of this datacenter have in their LAN keyring. It is omitted if all of them disable `ports.serf_wan`.
 
         Required ACL: `keyring:read`.
       parameters:
@@ -3409,7 +3418,9 @@ paths:
       operationId: coordinateDatacenters
       tags: [unsupported]
       summary: List the coordinates of datacenters
-      description: Returns the known datacenters with empty coordinate lists, because network coordinates are not measured.
+      description: |-
+        Returns the known datacenters with empty coordinate lists, because network coordinates are not measured. As in
+        Consul, no datacenter is listed if all servers disable `ports.serf_wan`.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
@@ -3514,14 +3525,24 @@ paths:
         Configuration entries are not supported. Listing the entries of a kind returns an empty list, and reading an
         entry by name returns 404.
       parameters:
+        - $ref: '#/components/parameters/dc'
+        - $ref: '#/components/parameters/index'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/stale'
+        - $ref: '#/components/parameters/consistent'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
           description: Success.
+          headers:
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
               schema: {type: array, items: {}}
         '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: configEntryDelete
       tags: [unsupported]
@@ -3536,13 +3557,23 @@ paths:
       summary: List cluster peerings
       description: Always returns an empty list, because cluster peering is not supported.
       parameters:
+        - $ref: '#/components/parameters/dc'
+        - $ref: '#/components/parameters/index'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/stale'
+        - $ref: '#/components/parameters/consistent'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
           description: Success.
+          headers:
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
               schema: {type: array, items: {}}
+        '500': {$ref: '#/components/responses/ServerError'}
   /debug/pprof/{path}:
     parameters:
       - $ref: '#/components/parameters/path'

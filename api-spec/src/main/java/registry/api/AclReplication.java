@@ -1,8 +1,11 @@
 package registry.api;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import com.fasterxml.jackson.databind.util.StdConverter;
 import java.time.Instant;
 import java.util.List;
+import registry.api.json.Json;
 
 /**
  * The status of ACL replication from the primary datacenter, as the leader reports it.
@@ -26,9 +29,9 @@ public record AclReplication(
         long replicatedIndex,
         long replicatedRoleIndex,
         long replicatedTokenIndex,
-        Instant lastSuccess,
+        @JsonSerialize(converter = TimeFormat.class) Instant lastSuccess,
         @JsonInclude(JsonInclude.Include.NON_DEFAULT) long secondsAgo,
-        Instant lastError,
+        @JsonSerialize(converter = TimeFormat.class) Instant lastError,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String lastErrorMessage,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> conflicts) {
     /** Go's zero time, which Consul reports for an event that has not happened. */
@@ -65,5 +68,13 @@ public record AclReplication(
                 lastError,
                 lastErrorMessage,
                 newConflicts);
+    }
+
+    /** The format that writes {@link #NEVER} exactly as Consul does, without milliseconds. */
+    static final class TimeFormat extends StdConverter<Instant, String> {
+        @Override
+        public String convert(Instant time) {
+            return time.equals(NEVER) ? time.toString() : Json.format(time);
+        }
     }
 }

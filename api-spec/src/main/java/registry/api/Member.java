@@ -21,6 +21,7 @@ public record Member(
     public static final int ALIVE = 1;
     public static final int LEFT = 3;
     public static final int FAILED = 4;
+    public static final String WAN_PORT_TAG = "wan_join_port";
 
     /** Returns a member that reports the protocol versions of Consul 1.9.8. */
     public static Member of(
@@ -37,5 +38,11 @@ public record Member(
                 /* delegateMin= */ 2,
                 /* delegateMax= */ 5,
                 /* delegateCur= */ 4);
+    }
+
+    /** Returns a server's {@code ports.serf_wan}, or 0 for a disabled port or a client agent. */
+    public int wanPort() {
+        String tag = tags.getOrDefault(WAN_PORT_TAG, "");
+        return tag.matches("\\d{1,5}") ? Integer.parseInt(tag) : 0;
     }
 }

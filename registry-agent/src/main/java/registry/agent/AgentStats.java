@@ -84,6 +84,7 @@ final class AgentStats {
 
     private static SortedMap<String, String> raft(Server server) {
         SortedMap<String, String> raft = server.consensus().stats();
+        raft.replace("last_contact", "0ms", "0");
         // A server that has not started Raft yet reports no terms.
         raft.putIfAbsent("last_log_term", "0");
         raft.putIfAbsent("last_snapshot_term", "0");

@@ -4,6 +4,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import registry.agent.backup.SnapshotOwnerElection;
 import registry.agent.config.AgentConfig;
+import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 
 /**
@@ -26,14 +27,17 @@ final class MemberTags {
         tags.put("vsn_min", "2");
         if (config.node().server()) {
             tags.put("role", "consul");
-            tags.put(
-                    config.server().bootstrapExpect() == 1 ? "bootstrap" : "expect",
-                    String.valueOf(config.server().bootstrapExpect()));
+            int expect = config.server().bootstrapExpect();
+            if (expect > 0) {
+                tags.put(expect == 1 ? "bootstrap" : "expect", String.valueOf(expect));
+            }
             tags.put("port", String.valueOf(config.ports().server()));
             tags.put("raft_vsn", "3");
             tags.put("ft_fs", "1");
             tags.put("ft_si", "1");
-            tags.put("wan_join_port", String.valueOf(config.ports().serfWan()));
+            if (config.ports().serfWan() > 0) {
+                tags.put(Member.WAN_PORT_TAG, String.valueOf(config.ports().serfWan()));
+            }
             if (config.snapshotAgent() != null) {
                 SnapshotOwnerElection.addCandidateTag(tags);
             }

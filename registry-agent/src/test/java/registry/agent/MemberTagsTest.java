@@ -8,6 +8,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.config.TestConfigs;
 import registry.api.json.Json;
 
 class MemberTagsTest {
@@ -23,5 +24,16 @@ class MemberTagsTest {
         assertThat(MemberTags.of(config("{}"), "id")).containsEntry("acls", "0");
         assertThat(MemberTags.of(config("{\"acl\": {\"enabled\": true}}"), "id"))
                 .containsEntry("acls", "1");
+    }
+
+    @Test
+    void omitsTagsOfDisabledSettings() {
+        String settings = "{\"bootstrap_expect\": %d, \"ports\": {\"serf_wan\": %d}}";
+
+        assertThat(MemberTags.of(TestConfigs.load(settings.formatted(3, 8302), true), "id"))
+                .containsEntry("expect", "3")
+                .containsEntry("wan_join_port", "8302");
+        assertThat(MemberTags.of(TestConfigs.load(settings.formatted(0, -1), true), "id"))
+                .doesNotContainKeys("expect", "bootstrap", "wan_join_port");
     }
 }

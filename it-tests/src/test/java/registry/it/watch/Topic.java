@@ -53,6 +53,9 @@ record Topic(Change change, List<String> paths, int bursts) {
                             "catalog/connect/web",
                             "health/connect/web",
                             "health/ingress/web",
+                            "catalog/gateway-services/web",
+                            "config/service-defaults",
+                            "peerings",
                             "coordinate/nodes",
                             "coordinate/node/external"),
                     new Topic(

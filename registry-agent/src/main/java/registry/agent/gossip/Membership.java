@@ -14,6 +14,11 @@ public interface Membership extends MembershipView, AutoCloseable {
     /** Returns all known members in the format of {@code /v1/agent/members}, sorted by name. */
     List<Member> members();
 
+    /** Returns whether Consul would have a WAN gossip pool with the ports of these members. */
+    default boolean hasWanPool() {
+        return members().stream().anyMatch(member -> member.wanPort() > 0);
+    }
+
     /** Returns this node's entry in the member list. */
     Member self();
 

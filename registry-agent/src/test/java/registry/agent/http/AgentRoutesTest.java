@@ -6,14 +6,19 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.NullSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
+import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.json.Json;
 
 /**
@@ -192,5 +197,20 @@ class AgentRoutesTest {
             assertThat(response.status()).isEqualTo(400);
             assertThat(response.text()).startsWith("Config entries are not supported");
         }
+    }
+
+    @ParameterizedTest
+    @NullSource
+    @ValueSource(strings = {"-1", "invalid"})
+    void serverWithoutWanPortIsListedWithPortZeroButFormsNoWanPool(String tag) throws IOException {
+        api.members.keyringReport =
+                new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
+        assertThat(get("/v1/agent/members?wan=1").findValuesAsText("Port")).containsExactly("8302");
+
+        api.members.self().tags().compute("wan_join_port", (_, _) -> tag);
+
+        assertThat(get("/v1/agent/members?wan=1").findValuesAsText("Port")).containsExactly("0");
+        assertThat(get("/v1/operator/keyring").findValuesAsText("WAN")).containsExactly("false");
+        assertThat(get("/v1/coordinate/datacenters")).hasToString("[]");
     }
 }

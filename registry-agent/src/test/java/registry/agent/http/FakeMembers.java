@@ -16,7 +16,7 @@ import registry.api.Member;
 
 /** A fake membership for a cluster of one server. */
 final class FakeMembers implements Membership {
-    private static final Member SELF =
+    private final Member self =
             new Member(
                     "n1",
                     "127.0.0.1",
@@ -56,12 +56,12 @@ final class FakeMembers implements Membership {
 
     @Override
     public List<Member> members() {
-        return List.of(SELF);
+        return List.of(self);
     }
 
     @Override
     public Member self() {
-        return SELF;
+        return self;
     }
 
     @Override

@@ -23,9 +23,12 @@ public record CoordinateEndpoint() {
      */
     private static final String INDEX_KEY = "coordinates";
 
+    public static final ServerRoute<CoordinateEndpoint> NODES =
+            ServerRoute.query("/v1/coordinate/nodes", CoordinateEndpoint::nodes);
+
     public static final List<ServerRoute<CoordinateEndpoint>> ROUTES =
             List.of(
-                    ServerRoute.query("/v1/coordinate/nodes", CoordinateEndpoint::nodes),
+                    NODES,
                     ServerRoute.query("/v1/coordinate/node/", CoordinateEndpoint::node),
                     ServerRoute.write("PUT", "/v1/coordinate/update", CoordinateEndpoint::update));
 

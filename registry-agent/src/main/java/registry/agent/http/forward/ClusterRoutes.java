@@ -18,6 +18,7 @@ public final class ClusterRoutes {
         var forwarder = new ForwardingHandler(servers, config);
         new OperatorRoutes(servers, forwarder, membership, config.node().datacenter()).addTo(table);
         new HealthSummaryRoutes(forwarder).addTo(table);
+        new EmptyQueryRoutes(forwarder).addTo(table);
         forwarder.addPassThroughRoutes(table, ServerRoutes.all());
         new TxnRoutes(forwarder, config).addTo(table);
         new SnapshotRoutes(forwarder, config).addTo(table);

@@ -137,6 +137,14 @@ final class ForwardingHandler {
         return datacenter;
     }
 
+    /**
+     * Runs a query with the options of an HTTP request for another route, and returns only the
+     * headers of its response.
+     */
+    List<Header> readHeaders(RpcRoute route, ApiRequest request) throws InterruptedException {
+        return serveRead(read(route, request), request.client()).headers();
+    }
+
     private RouteHandler readHandler(RpcRoute route) {
         return new RouteHandler() {
             @Override

@@ -59,13 +59,14 @@ record OperatorRoutes(
     }
 
     /**
-     * Lists the datacenters. Their coordinate lists are empty, because network coordinates are not
-     * measured.
+     * Lists the datacenters of the WAN pool. Their coordinate lists are empty, because network
+     * coordinates are not measured.
      */
     private ApiResponse datacenterCoordinates(ApiRequest request) {
+        List<String> names = membership.hasWanPool() ? datacenters() : List.of();
         return ApiResponse.json(
                 request,
-                datacenters().stream()
+                names.stream()
                         .map(name ->
                                 new TreeMap<>(
                                         Map.of(

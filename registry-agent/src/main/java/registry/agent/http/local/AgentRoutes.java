@@ -98,7 +98,7 @@ record AgentRoutes(
         debug.put("AdvertiseAddrLAN", config.addresses().advertise());
         debug.put("BindAddr", config.addresses().bind());
         debug.put("ConnectEnabled", false);
-        debug.put("DNSAddrs", ports.dns() < 0 ? List.of() : urls(dns, ports.dns(), "tcp", "udp"));
+        debug.put("DNSAddrs", urls(dns, ports.dns(), "tcp", "udp"));
         debug.put("DNSDomain", config.dns().domain() + ".");
         debug.put("DNSPort", ports.dns());
         debug.put("DNSRecursors", config.dns().recursion().servers());
@@ -146,6 +146,9 @@ record AgentRoutes(
     }
 
     private static List<String> urls(List<String> addresses, int port, String... networks) {
+        if (port < 0) {
+            return List.of();
+        }
         return Stream.of(networks)
                 .flatMap(network -> addresses.stream().map(address -> url(network, address, port)))
                 .toList();
@@ -193,7 +196,7 @@ record AgentRoutes(
                 wan
                         ? members.stream()
                                 .filter(member -> "consul".equals(member.tags().get("role")))
-                                .map(this::wanMember)
+                                .map(AgentRoutes::wanMember)
                                 .toList()
                         : members;
         return request.respondFiltered(
@@ -204,13 +207,13 @@ record AgentRoutes(
      * Converts a server to a WAN member, which is named {@code NODE.DATACENTER} and has the WAN
      * gossip port.
      */
-    private Member wanMember(Member server) {
+    private static Member wanMember(Member server) {
         var tags = new TreeMap<>(server.tags());
-        String port = tags.remove("wan_join_port");
+        tags.remove(Member.WAN_PORT_TAG);
         return Member.of(
                 server.name() + "." + tags.get("dc"),
                 server.addr(),
-                port == null ? config.ports().serfWan() : Integer.parseInt(port),
+                server.wanPort(),
                 tags,
                 server.status());
     }

@@ -21,7 +21,7 @@ import registry.rpc.ApiResponse;
 /**
  * The {@code /v1/operator/keyring} endpoints for the gossip encryption keys, compatible with Consul
  * 1.9.8. There is no separate WAN keyring. For compatibility, responses include a WAN pool that
- * consists of the LAN pool's servers and has the same keys.
+ * consists of the LAN pool's servers and has the same keys, unless their WAN ports are disabled.
  */
 record KeyringRoutes(Membership membership, String datacenter) {
     private static final String PATH = "/v1/operator/keyring";
@@ -38,8 +38,10 @@ record KeyringRoutes(Membership membership, String datacenter) {
         checkRelayFactor(request);
         KeyringReport report = run(KeyringOp.LIST, "", isLocalOnly(request));
         int servers = Math.min(countServers(), report.nodes());
+        KeyringPool lan = pool(false, report.nodes(), report);
         return ApiResponse.json(
-                request, List.of(pool(true, servers, report), pool(false, report.nodes(), report)));
+                request,
+                membership.hasWanPool() ? List.of(pool(true, servers, report), lan) : List.of(lan));
     }
 
     private KeyringPool pool(boolean wan, int nodes, KeyringReport report) {

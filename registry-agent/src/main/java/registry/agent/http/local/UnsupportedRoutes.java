@@ -10,12 +10,10 @@ import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
-import registry.rpc.RouteFlag;
 
 /**
  * Stub endpoints for Consul features that clients call but that are not supported: the service
- * mesh, configuration entries, cluster peering and profiling. The responses are modeled on Consul
- * 1.9.8, except for cluster peering, which that version does not have.
+ * mesh, writes of configuration entries, and profiling. The responses are modeled on Consul 1.9.8.
  */
 record UnsupportedRoutes(BooleanSupplier debug) {
     private static final String ACL_DISABLED = "ACL support disabled";
@@ -26,15 +24,8 @@ record UnsupportedRoutes(BooleanSupplier debug) {
             open.add(method, "/v1/connect/", request -> noMesh());
             open.add(method, "/v1/agent/connect/", UnsupportedRoutes::agentMesh);
         }
-        open.add("GET", "/v1/peerings", request -> ApiResponse.json(request, List.of()));
-        open.add("GET", "/v1/config/", UnsupportedRoutes::configEntries);
         open.add("PUT", "/v1/config", UnsupportedRoutes::writeConfigEntry);
         open.add("DELETE", "/v1/config/", UnsupportedRoutes::writeConfigEntry);
-        table.with(RequiredPermission.NONE, RouteFlag.NAMESPACED, RouteFlag.DATACENTER)
-                .add(
-                        "GET",
-                        "/v1/catalog/gateway-services/",
-                        request -> ApiResponse.json(request, null).with("X-Consul-Index", "1"));
         table.with(RequiredPermission.read(Resource.OPERATOR))
                 .add("GET", "/debug/pprof/", request -> profile());
     }
@@ -53,19 +44,6 @@ record UnsupportedRoutes(BooleanSupplier debug) {
     private static ApiResponse writeConfigEntry(ApiRequest request) {
         return ApiResponse.text(
                 400, "Config entries are not supported, because there is no service mesh");
-    }
-
-    private static ApiResponse configEntries(ApiRequest request) {
-        int slash = request.rest().indexOf('/');
-        if (slash < 0) {
-            return ApiResponse.json(request, List.of()).with("X-Consul-Index", "1");
-        }
-        return ApiResponse.text(
-                404,
-                "Config entry not found for \"%s\" / \"%s\""
-                        .formatted(
-                                request.rest().substring(0, slash),
-                                request.rest().substring(slash + 1)));
     }
 
     /**
