@@ -433,7 +433,8 @@ public record HealthSummary(
     /**
      * A failing or flapping check that causes a problem.
      *
-     * @param since when the check entered its current status, or null if unknown
+     * @param since when the check entered its current status or the node became unreachable, or
+     *     null if unknown
      * @param output the first line of the check's output, or the reason for maintenance. If the
      *     check is flapping and currently passing, this is the output of its last failure.
      * @param changes how many times a flapping check changed its status in the last minute, or 0 if

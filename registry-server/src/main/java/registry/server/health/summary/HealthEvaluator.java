@@ -173,6 +173,8 @@ final class HealthEvaluator {
                 .forEach(impact -> nodeProblem(impact, hasServersProblem).ifPresent(problems::add));
         services.values().forEach(service -> ownProblem(service).ifPresent(problems::add));
         problems.replaceAll(this::withoutPlannedRisks);
+        var unreachable = new UnreachableNodes(problems);
+        problems.replaceAll(unreachable::backdate);
         if (!servers.hasLeader()) {
             problems.replaceAll(LeaderlessAdvice::filter);
         }
@@ -190,6 +192,7 @@ final class HealthEvaluator {
                         .filter(each ->
                                 each.state() != HEALTHY
                                         || each.name().equalsIgnoreCase(requestedService))
+                        .map(unreachable::backdate)
                         .sorted(Comparator.comparing(ServiceState::state))
                         .toList();
         boolean complete = !state.hasHidden();

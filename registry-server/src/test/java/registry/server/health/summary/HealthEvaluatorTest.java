@@ -154,7 +154,7 @@ class HealthEvaluatorTest {
         registerCheck("a", "web", "warning", "2026-01-02T11:00:00Z");
         registerCheck("a", "", "critical", "2026-01-02T12:00:00Z");
 
-        assertThat(webState().since()).isEqualTo("2026-01-02T12:00:00Z");
+        assertThat(webState().since()).isEqualTo("2026-01-02T11:59:55Z");
         assertThat(webState().causes().getFirst().checkId()).isEqualTo("serfHealth");
     }
 
@@ -164,14 +164,14 @@ class HealthEvaluatorTest {
      */
     @ParameterizedTest
     @CsvSource({
-        "web=critical node=critical web=passing, 10",
-        "node=critical web=critical node=passing, 10",
-        "web=critical node=critical web=passing web=critical node=passing, 10",
-        "web=critical web=passing node=critical, 12",
-        "web=warning node=critical web=passing, 11",
-        "web=critical web=warning, 10",
+        "web=critical node=critical web=passing, 10:00:00",
+        "node=critical web=critical node=passing, 10:00:00",
+        "web=critical node=critical web=passing web=critical node=passing, 10:00:00",
+        "web=critical web=passing node=critical, 11:59:55",
+        "web=warning node=critical web=passing, 10:59:55",
+        "web=critical web=warning, 10:00:00",
     })
-    void problemStartsWithFirstOfOverlappingFailures(String changes, int startHour) {
+    void problemStartsWithFirstOfOverlappingFailures(String changes, String start) {
         int hour = 10;
         for (String change : changes.split(" ")) {
             String[] checkAndStatus = change.split("=");
@@ -180,7 +180,36 @@ class HealthEvaluatorTest {
                     "a", service, checkAndStatus[1], "2026-01-02T%d:00:00Z".formatted(hour++));
         }
 
-        assertThat(webState().since()).isEqualTo("2026-01-02T%d:00:00Z".formatted(startHour));
+        assertThat(webState().since()).isEqualTo("2026-01-02T%sZ".formatted(start));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "passing, 11:00:00, 11:59:55",
+        "warning, 11:00:00, 11:00:00",
+        "critical, 11:00:00, 11:59:55",
+        "critical, 11:59:58, 11:59:58"
+    })
+    void unreachableNodeHasOneStartTime(String otherStatus, String otherSince, String webSince) {
+        registerCheck("a", "web", "passing", "2026-01-02T10:00:00Z");
+        registerCheck("b", "web", otherStatus, "2026-01-02T%sZ".formatted(otherSince));
+        registerCheck("a", "", "critical", "2026-01-02T12:00:00Z");
+        Instant start = Instant.parse("2026-01-02T11:59:55Z");
+
+        List<Problem> problems = summary().problems();
+
+        assertThat(problems)
+                .filteredOn(each -> each.name().equals("a"))
+                .map(Problem::since)
+                .containsExactly(start);
+        assertThat(
+                        Stream.concat(
+                                webState().causes().stream(),
+                                problems.stream().flatMap(each -> each.causes().stream())))
+                .filteredOn(each -> each.node().equals("a"))
+                .map(HealthSummary.Cause::since)
+                .containsOnly(start);
+        assertThat(webState().since()).isEqualTo("2026-01-02T%sZ".formatted(webSince));
     }
 
     @Test
@@ -206,7 +235,7 @@ class HealthEvaluatorTest {
         registerCheck("a", "", "critical", "2026-01-02T11:00:00Z");
         registerCheck("a", "web", "passing", "2026-01-02T12:00:00Z");
 
-        assertThat(webState().since()).isEqualTo("2026-01-02T11:00:00Z");
+        assertThat(webState().since()).isEqualTo("2026-01-02T10:59:55Z");
     }
 
     @Test
