@@ -19,7 +19,7 @@ import registry.server.catalog.IndexKeys;
 import registry.server.feature.TableSpec;
 import registry.server.fsm.Features;
 import registry.server.kv.KvTable;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 import registry.server.rpc.AclFilter;
 import registry.server.rpc.EndpointRegistry;
 import registry.server.rpc.ServerRoute;
@@ -35,10 +35,10 @@ import registry.server.state.TableDef;
 final class AccessControl implements AclFilter {
     private final TokenResolver tokens;
     private final EndpointRegistry handlers;
-    private final Consensus consensus;
+    private final ReplicatedLog consensus;
     private final List<TableSpec<?>> tables = Features.tables();
 
-    AccessControl(TokenResolver tokens, EndpointRegistry handlers, Consensus consensus) {
+    AccessControl(TokenResolver tokens, EndpointRegistry handlers, ReplicatedLog consensus) {
         this.tokens = tokens;
         this.handlers = handlers;
         this.consensus = consensus;

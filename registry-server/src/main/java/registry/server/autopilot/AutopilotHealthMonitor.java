@@ -20,6 +20,7 @@ import registry.server.autopilot.AutopilotHealth.ServerHealth;
 import registry.server.catalog.CatalogTable;
 import registry.server.raft.Consensus;
 import registry.server.raft.Consensus.FollowerProgress;
+import registry.server.raft.ReplicatedLog;
 import registry.server.state.StateStore;
 
 /**
@@ -126,7 +127,7 @@ public final class AutopilotHealthMonitor {
                 version(member),
                 peer.leader(),
                 peer.voter(),
-                follower.lastContactMillis() == Consensus.NEVER
+                follower.lastContactMillis() == ReplicatedLog.NEVER
                         ? UNKNOWN_CONTACT
                         : Duration.ofMillis(follower.lastContactMillis()),
                 follower.lastTerm(),

@@ -165,6 +165,11 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
+    public long term() {
+        return queryRaft(JraftNode::term, 0L);
+    }
+
+    @Override
     public Optional<String> leaderId() {
         return leader().map(Server::nodeId);
     }

@@ -23,7 +23,7 @@ import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogTable;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
@@ -36,7 +36,7 @@ import registry.server.state.State;
  * The {@code /v1/query} endpoints, which manage and execute prepared queries. The behavior follows
  * Consul 1.9.8.
  */
-public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
+public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String datacenter) {
 
     private static final String APPLY_TIMER = "prepared-query.apply";
 
@@ -308,7 +308,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
             boolean knownLeader,
             String consistencyLevel,
             boolean notModified) {
-        static Meta of(ServerRequest request, Consensus consensus) {
+        static Meta of(ServerRequest request, ReplicatedLog consensus) {
             String consistency =
                     switch (request.consistency()) {
                         case DEFAULT -> "leader";

@@ -6,20 +6,15 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.concurrent.CompletableFuture;
 import registry.api.AutopilotConfig;
 import registry.common.identity.Recovery;
 import registry.common.identity.ServerStatus;
-import registry.rpc.Freshness;
 
 /**
- * A replicated log of opaque commands. An acknowledged command survives crashes, and all servers
- * apply the same commands in the same order.
+ * The {@link ReplicatedLog} together with the administration of its Raft group: the cluster's
+ * identity, its voters and learners, leadership transfers and shutdown.
  */
-public interface Consensus extends AutoCloseable {
-    /** The {@link #lastContactMillis} value of a server that has not caught up since it started. */
-    long NEVER = Freshness.NEVER;
-
+public interface Consensus extends ReplicatedLog, AutoCloseable {
     /**
      * A voter or learner in the Raft configuration.
      *
@@ -45,50 +40,6 @@ public interface Consensus extends AutoCloseable {
             long lastTerm,
             long lastIndex) {}
 
-    /**
-     * Proposes a command. Once a quorum has the command on disk and this server has applied it, the
-     * future completes on the state machine thread with the result of {@link StateMachine#apply}.
-     *
-     * <p>Otherwise the future fails with an {@link registry.api.ApiException} of one of these
-     * kinds:
-     *
-     * <ul>
-     *   <li>{@code NO_LEADER} if this server is not the leader or has not yet applied all entries
-     *       of earlier terms
-     *   <li>{@code OVERLOADED} if the proposal queue is full
-     *   <li>{@code TOO_LARGE} if the command exceeds the size limit
-     *   <li>{@code UNKNOWN} if the command may or may not have been applied
-     * </ul>
-     */
-    CompletableFuture<Object> propose(byte[] command);
-
-    /**
-     * Runs Raft's read index protocol. The returned future completes when the local state contains
-     * every write that was acknowledged before this call. On the leader, a read that follows is
-     * linearizable. A follower can be ahead of the leader, because it may apply a command first.
-     */
-    CompletableFuture<Void> readIndex();
-
-    /**
-     * Returns whether this server is the leader, has applied an entry of its current term, and has
-     * heard from a quorum within three election timeouts.
-     */
-    boolean isReadyLeader();
-
-    /** Returns the ID of the current leader, or empty if no leader is known. */
-    Optional<String> leaderId();
-
-    /** Returns the leader's RPC address as {@code ip:port}, or empty if it is unknown. */
-    Optional<String> leaderAddress();
-
-    /**
-     * Returns an upper bound for the age of the local state, in milliseconds. The bound applies to
-     * any state that is read after this call. The result is 0 on a leader that has heard from a
-     * quorum within JRaft's lease timeout, which is slightly shorter than the election timeout. It
-     * is {@link #NEVER} until this process has caught up with a leader.
-     */
-    long lastContactMillis();
-
     /** Returns the voters and learners in the Raft configuration. */
     List<Peer> peers();
 
@@ -103,32 +54,22 @@ public interface Consensus extends AutoCloseable {
      * Returns all voters and learners, including this server, with their feature levels. The list
      * is empty until Raft has started on this server.
      */
-    default List<PeerLevel> featureLevels() {
-        return List.of();
-    }
+    List<PeerLevel> featureLevels();
 
     /**
      * Runs an action while this leader is prevented from adding voters or learners. If Autopilot is
      * currently changing the membership, waits for that change to finish first.
      */
-    default void withoutNewMembers(Runnable action) {
-        action.run();
-    }
+    void withoutNewMembers(Runnable action);
 
     /** Returns the ID of this server's cluster, or empty until it has joined one. */
-    default Optional<String> clusterId() {
-        return Optional.empty();
-    }
+    Optional<String> clusterId();
 
     /** Returns the recoveries with {@code peers.json} that led to this cluster. */
-    default List<Recovery> ancestry() {
-        return List.of();
-    }
+    List<Recovery> ancestry();
 
     /** Returns this server's status, followed by those of the responding servers of any cluster. */
-    default List<ServerStatus> statuses() {
-        return List.of();
-    }
+    List<ServerStatus> statuses();
 
     /**
      * Must be called before a client's write is proposed. From then on, this server never abandons
@@ -136,20 +77,16 @@ public interface Consensus extends AutoCloseable {
      *
      * @throws registry.api.ApiException {@code NO_LEADER} if it is abandoning its cluster already
      */
-    default void beforeClientWrite() {}
+    void beforeClientWrite();
 
     /**
      * Returns the heap that each Raft peer last reported, by node ID. The map is immutable, and the
      * same instance is returned until its content changes.
      */
-    default Map<String, ServerStatus.Heap> heaps() {
-        return Map.of();
-    }
+    Map<String, ServerStatus.Heap> heaps();
 
     /** Returns the RPC addresses of the voters to which this server has no connection. */
-    default Set<String> unreachableVoters() {
-        return Set.of();
-    }
+    Set<String> unreachableVoters();
 
     /**
      * Returns the replication progress of all voters and learners, or an empty list if this server
@@ -161,7 +98,7 @@ public interface Consensus extends AutoCloseable {
      * Sets the Autopilot configuration that this server uses to add and remove voters while it is
      * the leader.
      */
-    default void configure(AutopilotConfig autopilot) {}
+    void configure(AutopilotConfig autopilot);
 
     /**
      * Removes a voter or learner and blocks until the change is committed. If that server is
@@ -187,21 +124,19 @@ public interface Consensus extends AutoCloseable {
      *
      * @param term the term in which this server is the leader
      */
-    default boolean wasTransferred(long term) {
-        return false;
-    }
+    boolean wasTransferred(long term);
 
     /**
      * Prepares for a graceful leave by transferring leadership if this server is the leader. Blocks
      * until another server is the leader, but for no more than five seconds.
      */
-    default void relinquishLeadership() {}
+    void relinquishLeadership();
 
     /**
      * Notifies the other servers that this server is leaving, and waits up to five seconds to be
      * removed as a voter. Call this after announcing the leave in gossip.
      */
-    default void awaitRemoval() {}
+    void awaitRemoval();
 
     /**
      * Returns the Raft statistics for {@code registry info}, such as {@code commit_index}, {@code

@@ -248,7 +248,7 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Proposes a command as described in {@link Consensus#propose}. For a large command, this
+     * Proposes a command as described in {@link ReplicatedLog#propose}. For a large command, this
      * method may block until there is room in the queue.
      */
     public CompletableFuture<Object> propose(byte[] command) {
@@ -296,7 +296,7 @@ public final class JraftNode implements AutoCloseable {
         pendingBytes.addAndGet(-bytes);
     }
 
-    /** Runs JRaft's read index protocol. See {@link Consensus#readIndex}. */
+    /** Runs JRaft's read index protocol. See {@link ReplicatedLog#readIndex}. */
     public CompletableFuture<Void> readIndex() {
         if (isReadyLeader() && fsm.isSoleVoter()) {
             // If this server is the only voter, it has applied every acknowledged command, and no
@@ -334,13 +334,19 @@ public final class JraftNode implements AutoCloseable {
         return term > 0 && term == storage.hardState().getTerm();
     }
 
+    public long term() {
+        return storage.hardState().getTerm();
+    }
+
     public boolean isReadyLeader() {
         return hasAppliedEarlierTerms()
                 && node.isLeader(false)
                 && (fsm.isSoleVoter() || members.hasQuorumContact());
     }
 
-    /** Returns the age of the local state as described in {@link Consensus#lastContactMillis}. */
+    /**
+     * Returns the age of the local state as described in {@link ReplicatedLog#lastContactMillis}.
+     */
     public long lastContactMillis() {
         return markCurrentIfLeader() ? 0 : stateAge.millis();
     }
@@ -394,7 +400,8 @@ public final class JraftNode implements AutoCloseable {
         stats.put("commit_index", String.valueOf(indexOrApplied(node::getLastCommittedIndex)));
         stats.put("fsm_pending", String.valueOf(pendingCommands.get()));
         long lastContact = lastContactMillis();
-        stats.put("last_contact", lastContact == Consensus.NEVER ? "never" : lastContact + "ms");
+        stats.put(
+                "last_contact", lastContact == ReplicatedLog.NEVER ? "never" : lastContact + "ms");
         stats.put("last_log_index", String.valueOf(raftLog.getLastLogIndex()));
         // If the log is empty, the term of the last entry comes from the newest snapshot.
         stats.put("last_log_term", String.valueOf(Math.max(raftLog.lastTerm(), snapshotTerm())));
@@ -405,7 +412,7 @@ public final class JraftNode implements AutoCloseable {
         stats.put("raft_id", storage.raftId());
         stats.put("cluster_id", storage.clusterId());
         stats.put("state", state());
-        stats.put("term", String.valueOf(storage.hardState().getTerm()));
+        stats.put("term", String.valueOf(term()));
         return stats;
     }
 

@@ -101,7 +101,7 @@ public record RaftMembers(
             contact =
                     connections.hasResponded(peer.id())
                             ? connections.millisSinceLastContact(peer.id())
-                            : Consensus.NEVER;
+                            : ReplicatedLog.NEVER;
         }
         return new FollowerProgress(
                 peer.id(),

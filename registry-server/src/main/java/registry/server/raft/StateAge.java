@@ -31,13 +31,13 @@ final class StateAge {
     }
 
     /**
-     * Returns the age in milliseconds, or {@link Consensus#NEVER} if this server has not caught up
-     * with a leader since it started.
+     * Returns the age in milliseconds, or {@link ReplicatedLog#NEVER} if this server has not caught
+     * up with a leader since it started.
      */
     long millis() {
         return caughtUp
                 ? TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - currentAtNanos)
-                : Consensus.NEVER;
+                : ReplicatedLog.NEVER;
     }
 
     /** Records that the state contains every write acknowledged before {@code nanoTime}. */

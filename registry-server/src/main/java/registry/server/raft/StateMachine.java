@@ -7,8 +7,8 @@ import registry.common.identity.ServerStatus;
 import registry.server.state.FeatureLevels;
 
 /**
- * The replicated state machine to which {@link Consensus} applies commands. A single thread calls
- * {@link #apply}, {@link #onBatchApplied}, {@link #load} and {@link #snapshot}.
+ * The replicated state machine to which {@link ReplicatedLog} applies commands. A single thread
+ * calls {@link #apply}, {@link #onBatchApplied}, {@link #load} and {@link #snapshot}.
  */
 public interface StateMachine {
     /**

@@ -16,7 +16,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
@@ -57,7 +57,7 @@ public final class BlockingQueries implements AutoCloseable {
     private static final List<String> PERMISSIONS = List.of(TokenResolver.SCOPE);
 
     private final StateStore store;
-    private final Consensus consensus;
+    private final ReplicatedLog consensus;
     private final AclFilter access;
     private final ReadResponder responder;
     private final AtomicInteger abandonCount = new AtomicInteger();
@@ -73,7 +73,7 @@ public final class BlockingQueries implements AutoCloseable {
      */
     public BlockingQueries(
             StateStore store,
-            Consensus consensus,
+            ReplicatedLog consensus,
             Function<ServerRequest, ReadPlan> planner,
             ResponseCache cache,
             AclFilter access) {

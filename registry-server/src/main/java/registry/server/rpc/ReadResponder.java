@@ -16,7 +16,7 @@ import registry.rpc.Consistency;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 
@@ -54,7 +54,7 @@ final class ReadResponder {
             Math.min(32 << 20, MemoryBudget.CONNECTIONS.bytes() / 2);
 
     private final StateStore store;
-    private final Consensus consensus;
+    private final ReplicatedLog consensus;
     private final Function<ServerRequest, ReadPlan> planner;
     private final ResponseCache cache;
     private final AclFilter access;
@@ -63,7 +63,7 @@ final class ReadResponder {
 
     ReadResponder(
             StateStore store,
-            Consensus consensus,
+            ReplicatedLog consensus,
             Function<ServerRequest, ReadPlan> planner,
             ResponseCache cache,
             AclFilter access) {
@@ -145,7 +145,7 @@ final class ReadResponder {
         boolean canServeStale =
                 request.consistency() == Consistency.STALE
                         && state.index() > 0
-                        && consensus.lastContactMillis() != Consensus.NEVER;
+                        && consensus.lastContactMillis() != ReplicatedLog.NEVER;
         return !closed && (canServeStale || consensus.isReadyLeader());
     }
 

@@ -109,7 +109,7 @@ public record SnapshotEndpoint(
     }
 
     private ApiResponse archive(State state, String clusterId) {
-        long term = Long.parseLong(consensus.stats().getOrDefault("term", "0"));
+        long term = consensus.term();
         var info =
                 new ArchiveInfo(
                         term + "-" + state.index() + "-" + System.currentTimeMillis(),

@@ -19,7 +19,7 @@ import registry.rpc.RequestLimits;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.RegistrationValidator;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ReadThrottle;
@@ -34,7 +34,7 @@ import registry.server.state.Tx;
  */
 public record TxnEndpoint(
         Proposer proposer,
-        Consensus consensus,
+        ReplicatedLog consensus,
         RegistrationValidator validator,
         RequestLimits limits,
         boolean keyListPolicy) {

@@ -3,16 +3,14 @@ package registry.server.autopilot;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.common.identity.Recovery;
-import registry.server.raft.Consensus;
+import registry.server.raft.StubConsensus;
 
 /** A fake cluster of three voters in which the first is the leader. */
-public final class FakeConsensus implements Consensus {
+public final class FakeConsensus extends StubConsensus {
     public final List<String> unresponsive = new ArrayList<>();
 
     /** The voters whose name and address are unknown, by ID. */
@@ -85,6 +83,11 @@ public final class FakeConsensus implements Consensus {
     }
 
     @Override
+    public long term() {
+        return 1;
+    }
+
+    @Override
     public Optional<String> leaderId() {
         return Optional.of("s1");
     }
@@ -98,12 +101,4 @@ public final class FakeConsensus implements Consensus {
     public long lastContactMillis() {
         return 0;
     }
-
-    @Override
-    public SortedMap<String, String> stats() {
-        return new TreeMap<>();
-    }
-
-    @Override
-    public void close() {}
 }

@@ -5,8 +5,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import registry.api.ApiException;
@@ -16,14 +14,14 @@ import registry.common.identity.ServerStatus;
  * A single-node {@link Consensus} that has no log. By default, it is the leader and applies each
  * command immediately on the calling thread.
  */
-public final class LocalConsensus implements Consensus {
+public final class LocalConsensus extends StubConsensus {
     private static final Peer SELF = new Peer("id-1", "n1", "127.0.0.1:8300", true, true);
 
     private final StateMachine stateMachine;
     private final Queue<Runnable> uncommitted = new ArrayDeque<>();
     private boolean stalled;
     private long index;
-    private long term = 1;
+    private volatile long term = 1;
     private volatile boolean leading = true;
     private volatile String followed = "";
     private volatile long lastContactMillis;
@@ -120,6 +118,11 @@ public final class LocalConsensus implements Consensus {
     }
 
     @Override
+    public long term() {
+        return term;
+    }
+
+    @Override
     public Optional<String> leaderId() {
         return Optional.of(leading ? SELF.id() : followed).filter(id -> !id.isEmpty());
     }
@@ -159,14 +162,6 @@ public final class LocalConsensus implements Consensus {
     public void transferLeadership(String id) {
         throw ApiException.rejected("cannot transfer leadership: no other voter is responding");
     }
-
-    @Override
-    public SortedMap<String, String> stats() {
-        return new TreeMap<>();
-    }
-
-    @Override
-    public void close() {}
 
     private volatile Map<String, ServerStatus.Heap> heaps = Map.of();
 

@@ -183,7 +183,7 @@ class RaftClusterTest {
     }
 
     private static long term(Member member) {
-        return Long.parseLong(member.consensus.stats().get("term"));
+        return member.consensus.term();
     }
 
     @Test

@@ -103,6 +103,18 @@ class RestoreUploaderTest {
     private record Saved(byte[] archive, Map<ServerRequest, String> responses) {}
 
     @Test
+    void savedArchiveRecordsTheCurrentTerm() throws IOException {
+        try (var test = new TestServer()) {
+            test.consensus.depose();
+            test.consensus.elect();
+
+            var archive = new ByteArrayInputStream(save(test));
+
+            assertThat(SnapshotArchive.inspect(archive).info().term()).isEqualTo(2);
+        }
+    }
+
+    @Test
     void restoreIsAtomicUnderRandomInterruptions() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);

@@ -9,7 +9,7 @@ import registry.api.HealthSummary;
 import registry.common.acl.Authorizer;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 
@@ -22,7 +22,7 @@ final class HealthMonitor implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
     private final StateStore store;
-    private final Consensus consensus;
+    private final ReplicatedLog consensus;
     private final VoterTracker voters;
     private final HealthSummarizer summarizer;
     private final StateRecorder recorder;
@@ -35,7 +35,7 @@ final class HealthMonitor implements AutoCloseable {
 
     HealthMonitor(
             StateStore store,
-            Consensus consensus,
+            ReplicatedLog consensus,
             VoterTracker voters,
             HealthSummarizer summarizer,
             StateRecorder recorder,

@@ -14,7 +14,7 @@ import registry.common.acl.Resource;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
@@ -38,7 +38,7 @@ public final class HealthSummaryEndpoint {
     private static final Logger log = LoggerFactory.getLogger(HealthSummaryEndpoint.class);
 
     private final StateStore store;
-    private final Consensus consensus;
+    private final ReplicatedLog consensus;
     private final HealthSummarizer summarizer;
     private final StateRecorder recorder;
     private final Clock clock;
@@ -46,7 +46,7 @@ public final class HealthSummaryEndpoint {
 
     HealthSummaryEndpoint(
             StateStore store,
-            Consensus consensus,
+            ReplicatedLog consensus,
             HealthSummarizer summarizer,
             StateRecorder recorder,
             Clock clock) {

@@ -15,7 +15,7 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.server.catalog.CatalogOp;
 import registry.server.feature.ServerContext;
-import registry.server.raft.Consensus;
+import registry.server.raft.ReplicatedLog;
 
 /**
  * Records the periods without a leader in the health history, which has no other entries for them.
@@ -82,7 +82,7 @@ final class LeaderlessPeriods implements AutoCloseable {
     }
 
     private void updateContact(long ageMillis) {
-        if (ageMillis == Consensus.NEVER) {
+        if (ageMillis == ReplicatedLog.NEVER) {
             return;
         }
         contactMillis = clock.millis() - ageMillis;
