@@ -98,7 +98,7 @@ final class ClusterComponents {
             throws IOException {
         this.config = config;
         membership = closer.register(storage.join(shutdown));
-        members = new MemberMetadataPublisher(membership, storage.tokens.nodeSecret());
+        members = new MemberMetadataPublisher(membership::publish, storage.tokens.nodeSecret());
         members.publish(new TreeMap<>());
         RaftStorage raftStorage = storage.raftStorage;
         raftTerm = raftStorage == null ? () -> 0 : raftStorage::term;
@@ -126,7 +126,7 @@ final class ClusterComponents {
         mayChangeCluster = raftStorage::isProvisional;
         var transport =
                 closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
-        server = closer.register(createServer(storage, raftStorage, transport, members, metrics));
+        server = closer.register(createServer(storage, raftStorage, transport, metrics));
         datacenters =
                 config.wan().joinsOthers()
                         ? closer.register(new WanDirectory(config, tls, storage.keyring))
@@ -174,11 +174,7 @@ final class ClusterComponents {
     }
 
     private Server createServer(
-            NodeStorage storage,
-            RaftStorage raftStorage,
-            Transport transport,
-            MembershipView members,
-            Metrics metrics) {
+            NodeStorage storage, RaftStorage raftStorage, Transport transport, Metrics metrics) {
         ServerConfig serverConfig =
                 config.serverConfig(
                         storage.directory.path(), storage.node.id(), storage.keyring.isStrict());
@@ -191,8 +187,8 @@ final class ClusterComponents {
                                 serverConfig,
                                 stateMachine,
                                 transport,
-                                members,
-                                membership.hasSeeds(),
+                                membership,
+                                members::publish,
                                 new RaftMetrics(metrics));
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);

@@ -5,10 +5,8 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
 import registry.agent.token.AgentTokenClient;
 import registry.api.json.Json;
-import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.rpc.transport.Transport;
 import registry.server.Server;
@@ -61,7 +59,7 @@ public final class SingleServer implements AutoCloseable {
                     stateMachine,
                     transport,
                     new EmptyMembership(),
-                    false,
+                    /* publisher= */ _ -> {},
                     new RaftListener() {});
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -84,18 +82,5 @@ public final class SingleServer implements AutoCloseable {
         server.close();
         transport.close();
         store.close();
-    }
-
-    private record EmptyMembership() implements MembershipView {
-        @Override
-        public List<Peer> all() {
-            return List.of();
-        }
-
-        @Override
-        public void onChange(Runnable listener) {}
-
-        @Override
-        public void publish(SortedMap<String, String> metadata) {}
     }
 }

@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -48,7 +47,7 @@ import registry.server.state.StateCodec;
  */
 public final class TestServer implements AutoCloseable {
     /** A gossip membership that the test controls. */
-    public static final class FakeMembers implements MembershipView {
+    public static final class FakeMembers extends StubMembership {
         private final Map<String, Peer> peers = new TreeMap<>();
         private final List<Runnable> listeners = new ArrayList<>();
         private final Map<String, ProbeResult> probeResults = new ConcurrentHashMap<>();
@@ -114,9 +113,6 @@ public final class TestServer implements AutoCloseable {
             }
             toNotify.forEach(Runnable::run);
         }
-
-        @Override
-        public void publish(SortedMap<String, String> metadata) {}
 
         public synchronized void forget(String name) {
             peers.remove(name);

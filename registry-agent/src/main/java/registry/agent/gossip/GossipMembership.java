@@ -210,10 +210,7 @@ public final class GossipMembership implements Membership {
         resources.push(() -> nameChecked.cancel(false));
     }
 
-    /**
-     * Returns whether addresses of other members are known from the configuration or from the
-     * previous run.
-     */
+    @Override
     public boolean hasSeeds() {
         return seeds.hasOthers();
     }
@@ -579,7 +576,10 @@ public final class GossipMembership implements Membership {
         listeners.add(listener);
     }
 
-    @Override
+    /**
+     * Publishes metadata about this node to all members, replacing the metadata of the previous
+     * call. Does not block.
+     */
     public void publish(SortedMap<String, String> metadata) {
         protocol.accept(new ProtocolEvent.Publish(metadata));
     }

@@ -1,5 +1,8 @@
 package registry.agent.token;
 
+import static registry.common.identity.MembershipView.CLUSTER_ID;
+import static registry.common.identity.MembershipView.NODE_INDEX;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Comparator;
 import java.util.List;
@@ -7,14 +10,15 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import registry.common.identity.MembershipView;
+import java.util.function.Consumer;
 import registry.server.acl.StateTokenResolver;
 
 /**
- * A {@link MembershipView} decorator that adds this agent's own entries to the gossiped metadata.
+ * The only writer of this node's gossiped metadata. It merges the entries of the agent's
+ * components.
  */
-public final class MemberMetadataPublisher implements MembershipView {
-    private final MembershipView members;
+public final class MemberMetadataPublisher {
+    private final Consumer<SortedMap<String, String>> gossip;
 
     @GuardedBy("this")
     private final SortedMap<String, String> agentMetadata = new TreeMap<>();
@@ -28,50 +32,19 @@ public final class MemberMetadataPublisher implements MembershipView {
     /**
      * Creates a publisher that adds the digest of {@code secret} to this node's gossiped metadata.
      *
+     * @param gossip replaces all of this node's gossiped metadata, without blocking
      * @param secret the secret of this node's automatically generated ACL token
      */
-    public MemberMetadataPublisher(MembershipView members, String secret) {
-        this.members = members;
+    public MemberMetadataPublisher(Consumer<SortedMap<String, String>> gossip, String secret) {
+        this.gossip = gossip;
         agentMetadata.put(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest(secret));
         agentMetadata.put(NODE_INDEX, "0");
     }
 
-    @Override
-    public List<Peer> all() {
-        return members.all();
-    }
-
-    @Override
-    public Set<String> joinTargets() {
-        return members.joinTargets();
-    }
-
-    @Override
-    public List<String> joinAddresses() {
-        return members.joinAddresses();
-    }
-
-    @Override
-    public boolean isJoining() {
-        return members.isJoining();
-    }
-
-    @Override
-    public boolean hasAutoJoin() {
-        return members.hasAutoJoin();
-    }
-
-    @Override
-    public boolean isFirstLookupPending() {
-        return members.isFirstLookupPending();
-    }
-
-    @Override
-    public void onChange(Runnable listener) {
-        members.onChange(listener);
-    }
-
-    @Override
+    /**
+     * Publishes {@code metadata} in place of that of the previous call, together with this agent's
+     * own entries. Does not block.
+     */
     public synchronized void publish(SortedMap<String, String> metadata) {
         callerMetadata = metadata;
         String clusterId =
@@ -83,7 +56,7 @@ public final class MemberMetadataPublisher implements MembershipView {
         publishedClusterId = clusterId;
         var all = new TreeMap<>(metadata);
         all.putAll(agentMetadata);
-        members.publish(all);
+        gossip.accept(all);
     }
 
     /**

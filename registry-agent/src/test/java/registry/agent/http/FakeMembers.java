@@ -2,10 +2,10 @@ package registry.agent.http;
 
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import registry.agent.EmptyMembership;
 import registry.agent.gossip.Membership;
 import registry.agent.gossip.event.UserEvent;
 import registry.agent.gossip.event.UserEvents;
@@ -15,7 +15,7 @@ import registry.api.ApiException;
 import registry.api.Member;
 
 /** A fake membership for a cluster of one server. */
-final class FakeMembers implements Membership {
+final class FakeMembers extends EmptyMembership implements Membership {
     private final Member self =
             new Member(
                     "n1",
@@ -82,12 +82,6 @@ final class FakeMembers implements Membership {
     public List<Peer> all() {
         return List.of();
     }
-
-    @Override
-    public void onChange(Runnable listener) {}
-
-    @Override
-    public void publish(SortedMap<String, String> metadata) {}
 
     @Override
     public void onFatal(Consumer<String> listener) {}

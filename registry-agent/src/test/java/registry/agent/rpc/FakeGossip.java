@@ -1,13 +1,12 @@
 package registry.agent.rpc;
 
 import java.util.List;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import registry.common.identity.MembershipView;
+import registry.agent.EmptyMembership;
 
 /** A membership view that the test controls. */
-final class FakeGossip implements MembershipView {
+final class FakeGossip extends EmptyMembership {
     final List<Peer> peers = new CopyOnWriteArrayList<>();
     final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     volatile boolean joining;
@@ -41,7 +40,4 @@ final class FakeGossip implements MembershipView {
     public void onChange(Runnable listener) {
         listeners.add(listener);
     }
-
-    @Override
-    public void publish(SortedMap<String, String> metadata) {}
 }

@@ -17,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
@@ -31,6 +30,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.EmptyMembership;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
@@ -194,7 +194,7 @@ class WanDirectoryTest {
         Transport transport = closeLater(new Transport(() -> site.datacenter(), null));
         var none = new TreeMap<String, String>();
         MembershipView members =
-                new MembershipView() {
+                new EmptyMembership() {
                     @Override
                     public List<Peer> all() {
                         int port = site.at.getPort();
@@ -209,12 +209,6 @@ class WanDirectoryTest {
                                         none,
                                         none));
                     }
-
-                    @Override
-                    public void onChange(Runnable listener) {}
-
-                    @Override
-                    public void publish(SortedMap<String, String> metadata) {}
                 };
         RpcClient client = closeLater(new RpcClient(members, transport, "c1"));
         await().until(() -> client.leaderAddress().isPresent());

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static registry.common.identity.MembershipView.CLUSTER_ID;
 import static registry.common.identity.MembershipView.NODE_INDEX;
 
-import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -12,22 +11,13 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.common.identity.MembershipView;
 
 class MemberMetadataPublisherTest {
-    private static final class RecordingView implements MembershipView {
+    private static final class RecordingView implements Consumer<SortedMap<String, String>> {
         Map<String, String> published = Map.of();
 
         @Override
-        public List<Peer> all() {
-            return List.of();
-        }
-
-        @Override
-        public void onChange(Runnable listener) {}
-
-        @Override
-        public void publish(SortedMap<String, String> metadata) {
+        public void accept(SortedMap<String, String> metadata) {
             published = metadata;
         }
     }

@@ -127,9 +127,7 @@ public interface MembershipView {
      *
      * @param tokenDigest the {@link #NODE_TOKEN} that the agent must have, or an empty string
      */
-    default ProbeResult probe(Node node, String tokenDigest) {
-        return ProbeResult.NOT_FOUND;
-    }
+    ProbeResult probe(Node node, String tokenDigest);
 
     default @Nullable Peer member(String id) {
         return all().stream().filter(peer -> peer.id().equals(id)).findFirst().orElse(null);
@@ -139,38 +137,25 @@ public interface MembershipView {
      * Returns the IDs of the nodes at this agent's join addresses. Join addresses come from the
      * configuration or from {@code registry join}.
      */
-    default Set<String> joinTargets() {
-        return Set.of();
-    }
+    Set<String> joinTargets();
 
     /** Returns this agent's join addresses as they were given, without resolving host names. */
-    default List<String> joinAddresses() {
-        return List.of();
-    }
+    List<String> joinAddresses();
+
+    /** Returns whether there are join addresses or remembered members other than this node. */
+    boolean hasSeeds();
 
     /** Returns whether this node has just started and has not discovered the other members yet. */
-    default boolean isJoining() {
-        return false;
-    }
+    boolean isJoining();
 
     /** Returns whether the join addresses include a cloud auto-join entry. */
-    default boolean hasAutoJoin() {
-        return false;
-    }
+    boolean hasAutoJoin();
 
     /** Returns whether a cloud auto-join entry is still being looked up for the first time. */
-    default boolean isFirstLookupPending() {
-        return false;
-    }
+    boolean isFirstLookupPending();
 
     /**
      * Registers a listener that is called whenever a member changes. The listener must not block.
      */
     void onChange(Runnable listener);
-
-    /**
-     * Publishes metadata about this node to all members, replacing the metadata of the previous
-     * call. Does not block.
-     */
-    void publish(SortedMap<String, String> metadata);
 }

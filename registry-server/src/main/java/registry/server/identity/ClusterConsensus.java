@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -41,8 +42,10 @@ public final class ClusterConsensus implements Consensus {
      *
      * @param stateMachine the state machine, which must be empty
      * @param transport the transport on which Raft is served; the caller opens its port
-     * @param hasSeeds whether there are join addresses or remembered gossip members. If so, the
-     *     server contacts them before it bootstraps or votes.
+     * @param members the gossip members. If there are {@linkplain MembershipView#hasSeeds seeds},
+     *     the server contacts them before it bootstraps or votes.
+     * @param publisher gossips this server's metadata in place of that of the previous call. It
+     *     must not block.
      * @throws IOException if the data on disk is unusable; the message describes the problem and
      *     the remedy
      */
@@ -52,13 +55,13 @@ public final class ClusterConsensus implements Consensus {
             StateMachine stateMachine,
             Transport transport,
             MembershipView members,
-            boolean hasSeeds,
+            Consumer<SortedMap<String, String>> publisher,
             RaftListener listener)
             throws IOException {
         this.stateMachine = stateMachine;
         this.driver =
                 new ClusterDriver(
-                        storage, config, stateMachine, transport, members, hasSeeds, listener);
+                        storage, config, stateMachine, transport, members, publisher, listener);
         this.voters = driver.voters();
     }
 

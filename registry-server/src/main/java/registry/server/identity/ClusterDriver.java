@@ -17,6 +17,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +63,7 @@ final class ClusterDriver implements AutoCloseable {
     private final StateMachine stateMachine;
     private final Transport transport;
     private final MembershipView members;
+    private final Consumer<SortedMap<String, String>> publisher;
     private final boolean hasSeeds;
     private final RaftListener listener;
     private final String address;
@@ -104,7 +106,7 @@ final class ClusterDriver implements AutoCloseable {
             StateMachine stateMachine,
             Transport transport,
             MembershipView members,
-            boolean hasSeeds,
+            Consumer<SortedMap<String, String>> publisher,
             RaftListener listener)
             throws IOException {
         this.storage = storage;
@@ -112,7 +114,8 @@ final class ClusterDriver implements AutoCloseable {
         this.stateMachine = stateMachine;
         this.transport = transport;
         this.members = members;
-        this.hasSeeds = hasSeeds;
+        this.publisher = publisher;
+        this.hasSeeds = members.hasSeeds();
         this.listener = listener;
         this.address = IpAddresses.withPort(config.address(), config.rpcPort());
         this.autopilot = config.options().autopilot();
@@ -347,7 +350,7 @@ final class ClusterDriver implements AutoCloseable {
             }
         }
         if (!metadata.equals(published)) {
-            members.publish(metadata);
+            publisher.accept(metadata);
             published = metadata;
         }
         JraftNode node = raft;

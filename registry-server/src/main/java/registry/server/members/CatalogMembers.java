@@ -1,11 +1,12 @@
 package registry.server.members;
 
+import static registry.common.identity.MembershipView.NODE_TOKEN;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -13,6 +14,8 @@ import registry.api.Node;
 import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.Peer;
+import registry.common.identity.MembershipView.ProbeResult;
+import registry.common.identity.MembershipView.State;
 import registry.common.limit.LogRateLimiter;
 import registry.common.task.Clock;
 import registry.server.acl.AclTables;
@@ -21,7 +24,6 @@ import registry.server.catalog.IndexKeys;
 import registry.server.config.AclConfig;
 import registry.server.raft.Consensus;
 import registry.server.state.Keys;
-import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateView;
 
@@ -46,7 +48,7 @@ import registry.server.state.StateView;
  * so that the real member can refute a forged record. Under rule 1, a client agent has {@link
  * FailureTimeouts#otherClusterTimeout} instead. Only leader tasks call {@link #all}.
  */
-public final class CatalogMembers implements MembershipView {
+public final class CatalogMembers {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
 
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
@@ -91,8 +93,7 @@ public final class CatalogMembers implements MembershipView {
                 : RECHECK_INTERVAL;
     }
 
-    @Override
-    public List<Peer> all() {
+    List<Peer> all() {
         // Read the catalog last, so that it contains every node that was registered before one of
         // these members appeared.
         List<Peer> members = gossip.all();
@@ -247,18 +248,8 @@ public final class CatalogMembers implements MembershipView {
                 member.metadata());
     }
 
-    @Override
-    public ProbeResult probe(Node node, String tokenDigest) {
+    /** See {@link MembershipView#probe}. */
+    ProbeResult probe(Node node, String tokenDigest) {
         return gossip.probe(node, tokenDigest);
-    }
-
-    @Override
-    public void onChange(Runnable listener) {
-        gossip.onChange(listener);
-    }
-
-    @Override
-    public void publish(SortedMap<String, String> metadata) {
-        gossip.publish(metadata);
     }
 }

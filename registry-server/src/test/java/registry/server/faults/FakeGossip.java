@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.ToIntFunction;
 import registry.common.identity.MembershipView;
+import registry.server.StubMembership;
 
 /**
  * An in-process replacement for gossip that shares the state and metadata of each server with all
@@ -38,11 +39,11 @@ final class FakeGossip {
      *
      * @param ports returns the RPC port of each server
      */
-    MembershipView viewOf(String server, ToIntFunction<String> ports) {
+    View viewOf(String server, ToIntFunction<String> ports) {
         return new View(server, ports);
     }
 
-    private final class View implements MembershipView {
+    final class View extends StubMembership {
         private final String self;
         private final ToIntFunction<String> ports;
 
@@ -73,8 +74,7 @@ final class FakeGossip {
             listeners.add(listener);
         }
 
-        @Override
-        public void publish(SortedMap<String, String> metadata) {
+        void publish(SortedMap<String, String> metadata) {
             entries.compute(
                     self,
                     (name, last) ->

@@ -13,7 +13,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.ObjIntConsumer;
 import registry.api.KvWrite;
-import registry.common.identity.MembershipView;
 import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
 import registry.rpc.ServerRequest;
@@ -63,7 +62,7 @@ final class ServerIncarnation implements AutoCloseable {
     ServerIncarnation(
             Path dir,
             ServerConfig config,
-            MembershipView members,
+            FakeGossip.View members,
             AppliedWrites log,
             ObjIntConsumer<String> listening)
             throws IOException {
@@ -92,7 +91,7 @@ final class ServerIncarnation implements AutoCloseable {
                         new Observed(fsm, log),
                         transport,
                         members,
-                        false,
+                        members::publish,
                         new RaftListener() {});
         this.proposer = new LogProposer(consensus, fsm, Clock.SYSTEM);
         var kv = new KvEndpoint(proposer, false);
