@@ -1,0 +1,294 @@
+package registry.agent.local;
+
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
+import static registry.agent.local.LocalFixture.files;
+import static registry.agent.local.LocalFixture.service;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.check.CheckDefinition;
+import registry.agent.check.CheckKind;
+import registry.agent.check.CheckResult;
+import registry.agent.check.CheckScheduler;
+import registry.agent.check.Checks;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.AgentConfig.Definitions;
+import registry.agent.local.LocalCheck.Origin;
+import registry.api.HealthCheck;
+import registry.common.task.VirtualClock;
+import registry.server.storage.NodeStore;
+
+/** Tests the transitions of a {@link LocalCheck} in virtual time, with a real database. */
+class CheckLifecycleTest {
+    private static final Duration TTL = Duration.ofHours(1);
+    private static final AgentConfig.Checks CONFIG = LocalFixture.config(ofMinutes(1)).checks();
+    private static final Duration MIN_DEFERRAL = ofSeconds(30);
+    private static final Duration MAX_DEFERRAL = ofSeconds(90);
+    private static final Registrant CLIENT = Registrant.startup(LocalState.Source.API);
+
+    /** The limit for the output of all checks, beyond their short outputs. */
+    private static final int MAX_EXCESS_CHARS = 1_000;
+
+    private final VirtualClock clock = new VirtualClock();
+    private final SplittableRandom random = new SplittableRandom(1);
+    private final SimulatedCatalog catalog = new SimulatedCatalog(clock, random);
+    private NodeStore database;
+    private LocalStore store;
+    private LocalTables tables;
+    private LocalMemory memory;
+    private CatalogSync sync;
+    private LocalChecks checks;
+
+    @BeforeEach
+    void open(@TempDir Path dir) throws IOException {
+        database = NodeStore.open(dir);
+        store = new LocalStore(database);
+        start(CONFIG, NO_DEFINITIONS);
+        register(Checks.ttl("app", TTL));
+    }
+
+    @AfterEach
+    void close() {
+        stop();
+        database.close();
+    }
+
+    @Test
+    void maintenanceCheckHasItsOwnType() {
+        checks.change(() -> MaintenanceMode.set(tables, memory, CLIENT.authority(), "", true, ""));
+
+        assertThat(view("_node_maintenance").type()).isEqualTo("maintenance");
+    }
+
+    @Test
+    void fileCheckWithoutResultKeepsItsInitialStatusAfterRestart() {
+        Definitions files = files(Checks.ttl("file", TTL, "passing"));
+        restart(files);
+        restart(files);
+
+        assertThat(view("file").status()).isEqualTo("passing");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"-1, passing", "1, critical"})
+    void restoredAndRedefinedCheckAdoptsOnlyANewerFailure(int offsetSeconds, String expected) {
+        report("passing", "");
+        restart(NO_DEFINITIONS);
+        register(Checks.ttl("app", TTL.multipliedBy(2)));
+
+        Instant failed = clock.now().plusSeconds(offsetSeconds);
+        checks.restoreFailures(
+                List.of(ServiceMapper.withResult(view("app"), "critical", failed, "")));
+
+        assertThat(view("app").status()).isEqualTo(expected);
+    }
+
+    @Test
+    void removedCheckRejectsALateJobAndALateResult() {
+        LocalCheck check = tables.checkEntry("app");
+        remove();
+
+        assertThat(check.start(() -> {})).isFalse();
+        assertThat(check.updateStatus("passing", "", Origin.RUN, clock)).isNull();
+    }
+
+    @Test
+    void expiryIsIgnoredIfAnUpdateHasOvertakenIt() {
+        // This task runs between the TTL's timer and the task that reports the expiry.
+        clock.after(TTL, () -> report("passing", ""));
+
+        clock.advance(TTL);
+
+        assertThat(view("app").status()).isEqualTo("passing");
+    }
+
+    @Test
+    void storesADeadlineOnlyForATtlCheck() {
+        register(Checks.alias("alias", "", "web"));
+        report("passing", "");
+
+        var results = store.load().results();
+        assertThat(results.get("alias").deadlineMillis()).isZero();
+        assertThat(results.get("app").deadlineMillis()).isEqualTo(clock.millis() + TTL.toMillis());
+    }
+
+    @Test
+    void defersEveryOutputChangeWithOneTimer() {
+        report("passing", "0");
+        for (int round = 1; round <= 20; round++) {
+            String previous = outputToSync();
+            report("passing", "superseded");
+            report("passing", "" + round);
+
+            Duration waited = Duration.ZERO;
+            while (outputToSync().equals(previous) && waited.compareTo(MAX_DEFERRAL) < 0) {
+                clock.advance(ofSeconds(1));
+                waited = waited.plusSeconds(1);
+            }
+            assertThat(outputToSync()).isEqualTo("" + round);
+            assertThat(waited).isGreaterThanOrEqualTo(MIN_DEFERRAL);
+        }
+    }
+
+    @Test
+    void pushesDeferredOutputBeforeTheNextFullSync() {
+        report("passing", "first");
+        sync.start(_ -> {}, _ -> {});
+        clock.advance(ofSeconds(30));
+
+        report("passing", "second");
+        clock.advance(MAX_DEFERRAL.plusSeconds(5));
+
+        assertThat(catalog.checks()).extracting(HealthCheck::output).containsExactly("second");
+    }
+
+    @Test
+    void defersNothingWithoutAnUpdateInterval() {
+        stop();
+        start(LocalFixture.config(Duration.ZERO).checks(), NO_DEFINITIONS);
+        report("passing", "first");
+        report("passing", "second");
+
+        assertThat(outputToSync()).isEqualTo("second");
+    }
+
+    @Test
+    void stopCancelsTheDeferredSync() {
+        report("passing", "first");
+        report("passing", "second");
+
+        checks.stopAll();
+        clock.advance(MAX_DEFERRAL);
+
+        assertThat(outputToSync()).isEqualTo("first");
+    }
+
+    @Test
+    void chargesDeferredOutputUntilItIsReleased() {
+        register(Checks.ttl("other", TTL));
+        report("passing", longOutput(300));
+        report("passing", longOutput(300));
+        assertRoom("other", "passing", 700);
+        assertRoom("app", "passing", 700);
+        assertRoom("app", "warning", MAX_EXCESS_CHARS);
+
+        report("passing", longOutput(200));
+        assertRoom("other", "passing", 500);
+
+        clock.advance(MAX_DEFERRAL);
+        assertRoom("other", "passing", 800);
+
+        remove();
+        assertRoom("other", "passing", MAX_EXCESS_CHARS);
+    }
+
+    @Test
+    void unchangedOutputNeedsNoRoom() {
+        report("passing", longOutput(MAX_EXCESS_CHARS));
+        report("passing", longOutput(MAX_EXCESS_CHARS));
+
+        assertThat(view("app").output()).isEqualTo(longOutput(MAX_EXCESS_CHARS));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"passing, '', true", "critical, '', false", "passing, web, false"})
+    void adoptsTheCatalogsTimeOnlyForTheSameStatusAndOwner(
+            String status, String owner, boolean adopts) {
+        report("passing", "");
+        Instant since = clock.now().plusSeconds(1);
+        HealthCheck listed =
+                ServiceMapper.withResult(view("app"), status, since, "")
+                        .with(c -> c.serviceId = owner);
+
+        tables.mergeFromCatalog(owner, new SyncEntry(null, List.of(listed)), false);
+
+        assertThat(view("app").since()).isEqualTo(adopts ? since : clock.now());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void checkFollowsTheTagsOfItsService(boolean isFromCatalog) {
+        restart(files(service("web", "web", 80, List.of("old"), true, Checks.ttl("ping", TTL))));
+        var tagged = service("web", "web", 80, List.of("new"), true);
+
+        if (isFromCatalog) {
+            var listed = ServiceMapper.nodeService(ServiceMapper.agentService(tagged, "dc1"));
+            tables.mergeFromCatalog("web", new SyncEntry(listed, List.of()), false);
+        } else {
+            checks.change(() -> tables.putService(CLIENT, tagged, List.of(), false));
+        }
+
+        assertThat(view("ping").serviceTags()).containsExactly("new");
+    }
+
+    private void assertRoom(String id, String status, int excessChars) {
+        LocalCheck check = tables.checkEntry(id);
+        assertThat(memory.checkOutputFits(check, status, longOutput(excessChars))).isTrue();
+        assertThat(memory.checkOutputFits(check, status, longOutput(excessChars + 1))).isFalse();
+    }
+
+    private static String longOutput(int excessChars) {
+        return "x".repeat(LocalMemory.SHORT_OUTPUT_CHARS + excessChars);
+    }
+
+    private void register(CheckDefinition check) {
+        checks.change(() -> tables.putCheck(CLIENT, check));
+    }
+
+    private void remove() {
+        checks.change(() -> tables.removeCheck(CLIENT.authority(), "app"));
+    }
+
+    private void report(String status, String output) {
+        checks.updateTtl(CLIENT.authority(), "app", new CheckResult(status, output));
+    }
+
+    private HealthCheck view(String id) {
+        return tables.checks().get(id);
+    }
+
+    private String outputToSync() {
+        return tables.checkEntry("app").catalogView().output();
+    }
+
+    private void restart(Definitions files) {
+        stop();
+        start(CONFIG, files);
+    }
+
+    private void start(AgentConfig.Checks config, Definitions files) {
+        tables = new LocalTables(LocalFixture.node(), _ -> "");
+        // The agent keeps two copies of each output.
+        memory = new LocalMemory(tables, Long.MAX_VALUE, 2L * Character.BYTES * MAX_EXCESS_CHARS);
+        sync =
+                new CatalogSync(
+                        tables, new CatalogClient(catalog, tables::node, catalog), clock, random);
+        var scheduler =
+                new CheckScheduler(CheckKind.ALL, random, config.outputMaxSize(), config.tls());
+        checks =
+                new LocalChecks(
+                        "n1", config, tables, store, memory, scheduler, catalog, sync, clock,
+                        random);
+        new DefinitionLoader(config, tables, store, checks, clock).load(files);
+    }
+
+    private void stop() {
+        checks.close();
+        sync.close();
+        store.flush();
+    }
+}
