@@ -45,7 +45,7 @@ record ChangeSet(
      * passing one, so it gets its own result back.
      */
     void finish() {
-        created.removeIf(check -> check.removed);
+        created.removeIf(LocalCheck::isRemoved);
         Map<String, LocalCheck> replaced = new TreeMap<>(LocalTables.ID_ORDER);
         removed.forEach(old -> replaced.putIfAbsent(old.id(), old));
         List<LocalCheck> redefined = new ArrayList<>();
@@ -53,20 +53,20 @@ record ChangeSet(
             LocalCheck sameId = replaced.get(check.id());
             if (sameId != null && sameId.digest().equals(check.digest())) {
                 replaced.remove(check.id());
-            } else if (check.hasResult) {
+            } else if (check.hasResult()) {
                 redefined.add(check);
             }
         }
         Map<String, LocalCheck> failingByDigest = new HashMap<>();
         for (LocalCheck old : replaced.values()) {
-            if (Severity.of(old.view) != Severity.PASSING) {
+            if (Severity.of(old.view()) != Severity.PASSING) {
                 failingByDigest.put(old.digest(), old);
             }
         }
         for (LocalCheck check : redefined) {
             LocalCheck renumbered = failingByDigest.get(check.digest());
             if (renumbered != null
-                    && Severity.of(renumbered.view).isWorseThan(Severity.of(check.view))) {
+                    && Severity.of(renumbered.view()).isWorseThan(Severity.of(check.view()))) {
                 check.inheritState(renumbered);
             }
         }

@@ -62,7 +62,7 @@ final class CriticalServiceReaper {
     @Nullable ChangeSet removeIfDue(LocalCheck check) {
         Duration limit = limit(check);
         return limit != null
-                        && !check.removed
+                        && !check.isRemoved()
                         && check.failingNanos(clock.nanos()) > limit.toNanos()
                 ? localTables.removeService(Authority.Agent.INSTANCE, check.definition.serviceId())
                 : null;

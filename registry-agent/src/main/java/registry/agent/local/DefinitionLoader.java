@@ -1,6 +1,5 @@
 package registry.agent.local;
 
-import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -14,7 +13,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckResult;
-import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.DefinitionValidator;
@@ -62,7 +60,7 @@ record DefinitionLoader(
                     if (check == null) {
                         rows.deleteResult(id);
                     } else {
-                        restore(check, result);
+                        check.restoreResult(result);
                     }
                 });
 
@@ -77,8 +75,7 @@ record DefinitionLoader(
             rows.putBootId(bootId.orElse(""));
         }
         for (LocalCheck check : localTables.allChecks()) {
-            check.restored = true;
-            expireIfOverdue(check);
+            check.resumeAfterRestart(clock);
             CheckResult replacement = hasRebooted ? check.insteadOfOutdatedResult() : null;
             if (stored.resultsLost() && check.isTtl()) {
                 // The initial status from the definition could mark a failed instance as healthy.
@@ -89,7 +86,7 @@ record DefinitionLoader(
                 var result =
                         new LocalStore.Result(replacement.status(), replacement.output(), now, 0);
                 rows.putResult(check.id(), result);
-                restore(check, result);
+                check.restoreResult(result);
             }
         }
         if (stored.resultsLost()) {
@@ -139,32 +136,6 @@ record DefinitionLoader(
             if (added != null) {
                 added.created().getFirst().makePlaceholder(outline.digest());
             }
-        }
-    }
-
-    private static void restore(LocalCheck check, LocalStore.Result result) {
-        check.hasResult = true;
-        check.resultMillis = result.timeMillis();
-        check.storedDeadlineMillis = result.deadlineMillis();
-        check.view = ServiceMapper.withResult(check.view, result.status(), null, result.output());
-    }
-
-    /**
-     * Makes a TTL check critical if its stored deadline has passed by at least {@link
-     * LocalCheck#deadlineSlack}.
-     */
-    private void expireIfOverdue(LocalCheck check) {
-        Duration ttl = check.definition.ttl();
-        if (check.isTtl()
-                && ttl != null
-                && check.hasResult
-                && !check.view.status().equals(HealthCheck.CRITICAL)
-                && clock.now().toEpochMilli()
-                        >= check.storedDeadlineMillis + check.deadlineSlack(ttl)) {
-            CheckResult expired = TtlCheck.expiredResult(check.view.output());
-            check.view =
-                    ServiceMapper.withResult(
-                            check.view, expired.status(), LocalCheck.now(clock), expired.output());
         }
     }
 

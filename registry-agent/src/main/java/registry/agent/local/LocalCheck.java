@@ -4,78 +4,72 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Objects;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckResult;
 import registry.agent.check.CheckScheduler;
 import registry.agent.check.TtlCheck;
+import registry.api.AgentService;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.common.util.Sha256;
 
 /**
- * A local check and its runtime state. Mutable fields are guarded by the {@link LocalTables} lock.
+ * A local check and its runtime state. The life of a check has these steps:
+ *
+ * <ol>
+ *   <li><b>Create.</b> The check has the initial status of its definition, and no result. A changed
+ *       definition creates a new instance, which continues the old one with {@link #inheritState}.
+ *   <li><b>Restore.</b> When the agent starts, {@link #restoreResult} loads the stored result, and
+ *       {@link #resumeAfterRestart} accounts for the downtime. A check from a file inherits its
+ *       stored result from a {@linkplain #makePlaceholder placeholder}.
+ *   <li><b>Run.</b> {@link #start} attaches the job. {@link #updateStatus} applies each result, and
+ *       returns the changes that the caller must store and sync.
+ *   <li><b>Defer output.</b> If a result changes only the output, {@link #catalogView} keeps the
+ *       previous output until the status changes or {@link #releaseOutput} is called. {@link
+ *       #deferOutputSync} sets the timer for that call.
+ *   <li><b>Remove.</b> After {@link #markRemoved}, late results are ignored. {@link #stop} returns
+ *       the job, which the caller stops outside the lock.
+ * </ol>
+ *
+ * <p>Once the definitions are loaded, the state is guarded by the {@link LocalTables} lock.
  */
 final class LocalCheck {
     final CheckDefinition definition;
     final LocalState.Source source;
 
-    HealthCheck view;
+    private HealthCheck view;
+    private CheckScheduler.@Nullable Job job;
+    private boolean removed;
 
-    /**
-     * The running job. Null before the check starts, and for maintenance checks and local aliases.
-     */
-    CheckScheduler.@Nullable Job job;
+    /** Whether this check only stands for an entry of the {@link FileOutline} during startup. */
+    private boolean isPlaceholder;
 
-    @Nullable TtlCheck ttl;
+    private boolean hasResult;
+    private boolean restored;
+    private long resultMillis;
+    private boolean isProvisional = true;
 
-    /** The timer that syncs a deferred output change to the catalog. */
-    Clock.@Nullable Timer deferredSync;
-
-    /**
-     * The output that the catalog still shows while the sync of a newer output is deferred. Null if
-     * no sync is deferred.
-     */
-    @Nullable String deferredOutput;
-
-    boolean removed;
-
-    /** The charge in {@link LocalMemory}, or 0 until it is needed. */
-    long memoryBytes;
-
-    /** The output that {@link LocalMemory} has counted for this check. */
-    long outputChars;
-
-    /**
-     * Whether the check has a result, as opposed to only the initial status from its definition.
-     */
-    boolean hasResult;
-
-    /** Whether the check was loaded at startup and has not produced a result since. */
-    boolean restored;
-
-    long resultMillis;
-
-    /** Whether the last result is {@link Origin#PROVISIONAL} or was restored from disk. */
-    boolean isProvisional = true;
+    /** The TTL deadline that was last written to the database, in epoch milliseconds. */
+    private long storedDeadlineMillis;
 
     /**
      * Whether the period of {@code deregister_critical_service_after} is running. A critical result
      * starts it unless it is provisional. Any other result ends it, and so does a registration of
      * this check.
      */
-    boolean isFailing;
+    private boolean isFailing;
 
-    long failingSinceNanos;
+    private long failingSinceNanos;
 
-    /** Whether this check only stands for an entry of the {@link FileOutline} during startup. */
-    boolean isPlaceholder;
+    private @Nullable String deferredOutput;
+    private Clock.@Nullable Timer deferredSync;
 
+    // These two values are computed on first use.
     private @Nullable String digest;
-
-    /** The TTL deadline that was last written to the database, in epoch milliseconds. */
-    long storedDeadlineMillis;
+    private long memoryBytes;
 
     /** The origin of a result. */
     enum Origin {
@@ -95,24 +89,7 @@ final class LocalCheck {
                         : view;
     }
 
-    /** Turns this check into a placeholder for the definition with the given digest. */
-    void makePlaceholder(String definitionDigest) {
-        isPlaceholder = true;
-        digest = definitionDigest;
-    }
-
-    /** Returns a digest of the definition without its ID, which is stable across restarts. */
-    String digest() {
-        if (digest == null) {
-            var anonymous = definition.withIdentity("", definition.name(), group());
-            digest = Sha256.hex(Json.write(anonymous), 8);
-        }
-        return digest;
-    }
-
-    boolean isDefinedBy(CheckDefinition other, LocalState.Source otherSource) {
-        return !isPlaceholder && source == otherSource && definition.equals(other);
-    }
+    // Create and restore
 
     /** Copies the result of the check that this one replaces. */
     void inheritState(LocalCheck old) {
@@ -130,31 +107,45 @@ final class LocalCheck {
         return definition.status().isEmpty() ? HealthCheck.CRITICAL : definition.status();
     }
 
+    /** Turns this check into a placeholder for the definition with the given digest. */
+    void makePlaceholder(String definitionDigest) {
+        isPlaceholder = true;
+        digest = definitionDigest;
+    }
+
+    void restoreResult(LocalStore.Result result) {
+        hasResult = true;
+        resultMillis = result.timeMillis();
+        storedDeadlineMillis = result.deadlineMillis();
+        view = ServiceMapper.withResult(view, result.status(), null, result.output());
+    }
+
+    /**
+     * Marks the check as {@linkplain #isRestored restored}. A TTL check becomes critical if its
+     * stored deadline has passed by at least {@link #deadlineSlack}.
+     */
+    void resumeAfterRestart(Clock clock) {
+        restored = true;
+        Duration ttl = definition.ttl();
+        if (isTtl()
+                && ttl != null
+                && hasResult
+                && !view.status().equals(HealthCheck.CRITICAL)
+                && clock.now().toEpochMilli() >= storedDeadlineMillis + deadlineSlack(ttl)) {
+            CheckResult expired = TtlCheck.expiredResult(view.output());
+            view = ServiceMapper.withResult(view, expired.status(), now(clock), expired.output());
+        }
+    }
+
+    // Run
+
     /**
      * Stores the job that runs this check. Returns false if the check was removed while the job was
      * starting. The caller must then stop the job.
      */
     boolean start(CheckScheduler.Job running) {
         job = running;
-        ttl = running instanceof TtlCheck ttlCheck ? ttlCheck : null;
         return !removed;
-    }
-
-    /**
-     * Cancels the timer for a deferred output sync, and returns the job that runs this check.
-     *
-     * @return the job, which the caller must stop, or null if the check has no job
-     */
-    CheckScheduler.@Nullable Job stop() {
-        if (deferredSync != null) {
-            deferredSync.cancel();
-        }
-        return job;
-    }
-
-    /** Returns how long the check has been {@linkplain #isFailing failing}, or 0. */
-    long failingNanos(long now) {
-        return isFailing ? now - failingSinceNanos : 0;
     }
 
     /**
@@ -183,6 +174,200 @@ final class LocalCheck {
         boolean needsWrite() {
             return first || newStatus || newOutput || rowIsOld;
         }
+    }
+
+    /**
+     * Applies a new result to this check. The result is ignored if the check has been removed. A
+     * result that reports an expired TTL is also ignored if a client has updated the check since
+     * the TTL expired.
+     *
+     * @param origin the origin of the result. Any other than {@link Origin#RUN} resets the TTL.
+     * @return the changes, or null if the result was ignored
+     */
+    @Nullable Update updateStatus(String status, String output, Origin origin, Clock clock) {
+        if (removed || (job instanceof TtlCheck ttl && origin == Origin.RUN && !ttl.isExpired())) {
+            return null;
+        }
+        if (job instanceof TtlCheck ttl && origin != Origin.RUN) {
+            ttl.reset();
+        }
+        HealthCheck before = view;
+        boolean first = !hasResult || before.isOutdated();
+        hasResult = true;
+        restored = false;
+        resultMillis = clock.now().toEpochMilli();
+        boolean wasProvisional = isProvisional;
+        isProvisional = origin == Origin.PROVISIONAL;
+        boolean wasFailing = isFailing;
+        isFailing = status.equals(HealthCheck.CRITICAL) && !isProvisional;
+        if (isFailing && !wasFailing) {
+            failingSinceNanos = clock.nanos();
+        }
+        boolean newStatus = !before.status().equals(status);
+        boolean newOutput = !before.output().equals(output);
+        if (newStatus || newOutput) {
+            Instant since = newStatus ? now(clock) : before.since();
+            view = ServiceMapper.withResult(before, status, since, output);
+            deferredOutput =
+                    newStatus ? null : Objects.requireNonNullElse(deferredOutput, before.output());
+        }
+        return new Update(
+                before.status(),
+                status,
+                output,
+                first,
+                newStatus,
+                newOutput,
+                isProvisional != wasProvisional,
+                isStoredDeadlineStale());
+    }
+
+    /** Returns the current time at the millisecond precision of the API. */
+    private static Instant now(Clock clock) {
+        return clock.now().truncatedTo(ChronoUnit.MILLIS);
+    }
+
+    /**
+     * Returns the database row for the current result, and updates {@code storedDeadlineMillis} to
+     * the TTL deadline in that row.
+     */
+    LocalStore.Result resultToStore() {
+        Duration ttl = definition.ttl();
+        storedDeadlineMillis =
+                job instanceof TtlCheck && ttl != null ? resultMillis + ttl.toMillis() : 0;
+        return lastResult();
+    }
+
+    /** Returns the database row for the current result, with the deadline that was last stored. */
+    LocalStore.Result lastResult() {
+        return new LocalStore.Result(
+                view.status(), view.output(), resultMillis, storedDeadlineMillis);
+    }
+
+    /**
+     * Returns whether the TTL deadline in the database differs from the current deadline by more
+     * than {@link #deadlineSlack}.
+     */
+    private boolean isStoredDeadlineStale() {
+        Duration ttl = definition.ttl();
+        return job instanceof TtlCheck
+                && ttl != null
+                && Math.abs(resultMillis + ttl.toMillis() - storedDeadlineMillis)
+                        > deadlineSlack(ttl);
+    }
+
+    /**
+     * Returns how far, in milliseconds, the TTL deadline in the database may lag behind the current
+     * deadline. This tolerance avoids a database write for every heartbeat. A long TTL gets only
+     * one second, because an expired result within the tolerance passes for another full TTL after
+     * a restart.
+     */
+    private long deadlineSlack(Duration ttl) {
+        return definition.hasLongTtl() ? 1_000 : Math.max(1_000, ttl.toMillis() / 4);
+    }
+
+    /** Ends the {@linkplain #isFailing failing period}. The next failure starts a new one. */
+    void resetFailingPeriod() {
+        isFailing = false;
+    }
+
+    /** Copies the ID, name and tags of the check's service. */
+    void updateService(AgentService service) {
+        view = ServiceMapper.withService(view, service);
+    }
+
+    /** Adopts the catalog's time of the last status change, if the owner and the status agree. */
+    void mergeFromCatalog(HealthCheck inCatalog) {
+        if (belongsTo(inCatalog.serviceId()) && view.status().equals(inCatalog.status())) {
+            view = view.with(c -> c.since = inCatalog.since());
+        }
+    }
+
+    // Defer output
+
+    /**
+     * Schedules the sync of a changed output, unless one is pending or the check has been removed.
+     *
+     * @param sync must call {@link #releaseOutput}
+     */
+    void deferOutputSync(Clock clock, Duration delay, Runnable sync) {
+        if (deferredSync == null && !removed) {
+            deferredSync = clock.after(delay, sync);
+        }
+    }
+
+    /** Ends the deferral, so that {@link #catalogView} has the current output. */
+    void releaseOutput() {
+        deferredSync = null;
+        deferredOutput = null;
+    }
+
+    // Remove
+
+    void markRemoved() {
+        removed = true;
+    }
+
+    /**
+     * Cancels the timer for a deferred output sync, and returns the job that runs this check.
+     *
+     * @return the job, which the caller must stop, or null if the check has no job
+     */
+    CheckScheduler.@Nullable Job stop() {
+        if (deferredSync != null) {
+            deferredSync.cancel();
+        }
+        return job;
+    }
+
+    // Queries
+
+    /** Returns the check as the agent's API reports it. */
+    HealthCheck view() {
+        return view;
+    }
+
+    /**
+     * Returns the check as it should appear in the catalog. While the sync of an output change is
+     * deferred, the returned check has the previous output.
+     */
+    HealthCheck catalogView() {
+        String output = deferredOutput;
+        return output == null ? view : view.with(c -> c.output = output);
+    }
+
+    /** Returns the output that the catalog still shows during a deferral, or null. */
+    @Nullable String deferredOutput() {
+        return deferredOutput;
+    }
+
+    /** Returns null before the check starts, and for maintenance checks and local aliases. */
+    CheckScheduler.@Nullable Job job() {
+        return job;
+    }
+
+    boolean isRemoved() {
+        return removed;
+    }
+
+    /** Returns false while the check has only the initial status from its definition. */
+    boolean hasResult() {
+        return hasResult;
+    }
+
+    /** Returns whether the last result is {@link Origin#PROVISIONAL} or was restored from disk. */
+    boolean hasProvisionalResult() {
+        return hasResult && isProvisional;
+    }
+
+    /** Returns whether the check was loaded at startup and has not produced a result since. */
+    boolean isRestored() {
+        return restored;
+    }
+
+    /** Returns how long the check has been {@linkplain #isFailing failing}, or 0. */
+    long failingNanos(long now) {
+        return isFailing ? now - failingSinceNanos : 0;
     }
 
     /**
@@ -232,103 +417,25 @@ final class LocalCheck {
         return isOutdated ? new CheckResult(initial, HealthCheck.OUTDATED_OUTPUT) : null;
     }
 
-    /**
-     * Applies a new result to this check. The result is ignored if the check has been removed. A
-     * result that reports an expired TTL is also ignored if a client has updated the check since
-     * the TTL expired.
-     *
-     * @param origin the origin of the result. Any other than {@link Origin#RUN} resets the TTL.
-     * @return the changes, or null if the result was ignored
-     */
-    @Nullable Update updateStatus(String status, String output, Origin origin, Clock clock) {
-        if (removed || (ttl != null && origin == Origin.RUN && !ttl.isExpired())) {
-            return null;
+    /** Returns the memory of the definition. Only the first call runs the estimator. */
+    long memoryBytes(ToLongFunction<CheckDefinition> estimator) {
+        if (memoryBytes == 0) {
+            memoryBytes = estimator.applyAsLong(definition);
         }
-        if (ttl != null && origin != Origin.RUN) {
-            ttl.reset();
+        return memoryBytes;
+    }
+
+    /** Returns a digest of the definition without its ID, which is stable across restarts. */
+    String digest() {
+        if (digest == null) {
+            var anonymous = definition.withIdentity("", definition.name(), group());
+            digest = Sha256.hex(Json.write(anonymous), 8);
         }
-        HealthCheck before = view;
-        boolean first = !hasResult || before.isOutdated();
-        hasResult = true;
-        restored = false;
-        resultMillis = clock.now().toEpochMilli();
-        boolean wasProvisional = isProvisional;
-        isProvisional = origin == Origin.PROVISIONAL;
-        boolean wasFailing = isFailing;
-        isFailing = status.equals(HealthCheck.CRITICAL) && !isProvisional;
-        if (isFailing && !wasFailing) {
-            failingSinceNanos = clock.nanos();
-        }
-        boolean newStatus = !before.status().equals(status);
-        boolean newOutput = !before.output().equals(output);
-        if (newStatus || newOutput) {
-            Instant since = newStatus ? now(clock) : before.since();
-            view = ServiceMapper.withResult(before, status, since, output);
-            deferredOutput =
-                    newStatus ? null : Objects.requireNonNullElse(deferredOutput, before.output());
-        }
-        return new Update(
-                before.status(),
-                status,
-                output,
-                first,
-                newStatus,
-                newOutput,
-                isProvisional != wasProvisional,
-                isStoredDeadlineStale());
+        return digest;
     }
 
-    /** Returns the current time at the millisecond precision of the API. */
-    static Instant now(Clock clock) {
-        return clock.now().truncatedTo(ChronoUnit.MILLIS);
-    }
-
-    /**
-     * Returns the check as it should appear in the catalog. While the sync of an output change is
-     * deferred, the returned check has the previous output.
-     */
-    HealthCheck catalogView() {
-        String output = deferredOutput;
-        return output == null ? view : view.with(c -> c.output = output);
-    }
-
-    /**
-     * Returns the database row for the current result, and updates {@code storedDeadlineMillis} to
-     * the TTL deadline in that row.
-     */
-    LocalStore.Result resultToStore() {
-        Duration ttlDuration = definition.ttl();
-        storedDeadlineMillis =
-                ttl == null || ttlDuration == null ? 0 : resultMillis + ttlDuration.toMillis();
-        return lastResult();
-    }
-
-    /** Returns the database row for the current result, with the deadline that was last stored. */
-    LocalStore.Result lastResult() {
-        return new LocalStore.Result(
-                view.status(), view.output(), resultMillis, storedDeadlineMillis);
-    }
-
-    /**
-     * Returns whether the TTL deadline in the database differs from the current deadline by more
-     * than {@link #deadlineSlack}.
-     */
-    private boolean isStoredDeadlineStale() {
-        Duration ttlDuration = definition.ttl();
-        return ttl != null
-                && ttlDuration != null
-                && Math.abs(resultMillis + ttlDuration.toMillis() - storedDeadlineMillis)
-                        > deadlineSlack(ttlDuration);
-    }
-
-    /**
-     * Returns how far, in milliseconds, the TTL deadline in the database may lag behind the current
-     * deadline. This tolerance avoids a database write for every heartbeat. A long TTL gets only
-     * one second, because an expired result within the tolerance passes for another full TTL after
-     * a restart.
-     */
-    long deadlineSlack(Duration ttlDuration) {
-        return definition.hasLongTtl() ? 1_000 : Math.max(1_000, ttlDuration.toMillis() / 4);
+    boolean isDefinedBy(CheckDefinition other, LocalState.Source otherSource) {
+        return !isPlaceholder && source == otherSource && definition.equals(other);
     }
 
     String id() {

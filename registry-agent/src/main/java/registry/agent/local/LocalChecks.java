@@ -172,7 +172,7 @@ final class LocalChecks implements AutoCloseable {
             if (check.source != LocalState.Source.FILE) {
                 changes.putCheck(check.definition);
             }
-            if (check.hasResult) {
+            if (check.hasResult()) {
                 changes.putResult(check.id(), check.lastResult());
             }
         }
@@ -208,7 +208,7 @@ final class LocalChecks implements AutoCloseable {
             job =
                     scheduler.start(
                             check.definition,
-                            () -> localTables.withLock(() -> check.view.status()),
+                            () -> localTables.withLock(() -> check.view().status()),
                             blockLinkLocal,
                             new AgentTokenClient(servers, () -> localTables.aliasToken(check)),
                             result -> updateStatus(check, result));
@@ -224,7 +224,7 @@ final class LocalChecks implements AutoCloseable {
      * restart, so the check's last result may be outdated.
      */
     private void restart(LocalCheck check) {
-        CheckScheduler.Job job = localTables.withLock(() -> check.job);
+        CheckScheduler.Job job = localTables.withLock(check::job);
         if (job instanceof TtlCheck ttlCheck) {
             ttlCheck.reset();
         } else if (job != null) {
@@ -240,7 +240,7 @@ final class LocalChecks implements AutoCloseable {
             if (found.isEmpty()) {
                 return false;
             }
-            job = found.getFirst().job;
+            job = found.getFirst().job();
         }
         if (job == null || !job.runNow()) {
             throw ApiException.badRequest(
@@ -265,7 +265,7 @@ final class LocalChecks implements AutoCloseable {
         clock.start(
                 "ttl-expiry",
                 () -> {
-                    HealthCheck view = localTables.withLock(() -> check.view);
+                    HealthCheck view = localTables.withLock(check::view);
                     boolean hasExpiredBefore =
                             view.status().equals(HealthCheck.CRITICAL)
                                     && TtlCheck.reportsExpiry(view.output());
@@ -329,7 +329,7 @@ final class LocalChecks implements AutoCloseable {
             if (!current.contains(check.id())
                     && update(
                             check,
-                            () -> check.restored ? check.insteadOfOutdatedResult() : null,
+                            () -> check.isRestored() ? check.insteadOfOutdatedResult() : null,
                             Origin.PROVISIONAL)
                     && check.definition.hasInterval()) {
                 // The first run was scheduled for a passing check, which can wait for seconds.
@@ -474,16 +474,13 @@ final class LocalChecks implements AutoCloseable {
         Duration delay =
                 interval.dividedBy(2).plusNanos(random.nextLong(Math.max(1, interval.toNanos())));
         synchronized (localTables) {
-            if (check.deferredSync == null && !check.removed) {
-                check.deferredSync = clock.after(delay, () -> syncOutput(check));
-            }
+            check.deferOutputSync(clock, delay, () -> syncOutput(check));
         }
     }
 
     private void syncOutput(LocalCheck check) {
         synchronized (localTables) {
-            check.deferredSync = null;
-            check.deferredOutput = null;
+            check.releaseOutput();
             memory.countOutput(check);
         }
         catalogSync.scheduleSync(check.group());

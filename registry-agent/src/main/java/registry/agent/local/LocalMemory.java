@@ -1,6 +1,7 @@
 package registry.agent.local;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +41,10 @@ final class LocalMemory {
     private final LocalTables tables;
     private final long maxBytes;
     private final long maxOutputChars;
+
+    /** The charge of each check whose output exceeds {@link #SHORT_OUTPUT_CHARS}. */
+    private final Map<LocalCheck, Long> outputCharsByCheck = new HashMap<>();
+
     private long outputChars;
 
     /** Creates limits in bytes for the definitions and for the output of all checks together. */
@@ -51,24 +56,31 @@ final class LocalMemory {
 
     /** Returns whether there is memory for the next result of a check. May run a collection. */
     boolean checkOutputFits(LocalCheck check, String status, String output) {
-        if (excessChars(output) == 0 || output.equals(check.view.output())) {
+        if (excessChars(output) == 0 || output.equals(check.view().output())) {
             return true;
         }
         // Without a new status, the sync is deferred, and the catalog's output stays in memory.
         long deferred =
-                status.equals(check.view.status()) ? excessChars(check.catalogView().output()) : 0;
-        return outputChars - check.outputChars + deferred + excessChars(output) <= maxOutputChars
+                status.equals(check.view().status())
+                        ? excessChars(check.catalogView().output())
+                        : 0;
+        long others = outputChars - outputCharsByCheck.getOrDefault(check, 0L);
+        return others + deferred + excessChars(output) <= maxOutputChars
                 && !HeapMonitor.ofProcess().checkNearlyFull(0);
     }
 
     /** Updates the charge for a check's output after it has changed or the check was removed. */
     void countOutput(LocalCheck check) {
         long chars =
-                check.removed
+                check.isRemoved()
                         ? 0
-                        : excessChars(check.view.output()) + excessChars(check.deferredOutput);
-        outputChars += chars - check.outputChars;
-        check.outputChars = chars;
+                        : excessChars(check.view().output()) + excessChars(check.deferredOutput());
+        outputChars += chars - outputCharsByCheck.getOrDefault(check, 0L);
+        if (chars == 0) {
+            outputCharsByCheck.remove(check);
+        } else {
+            outputCharsByCheck.put(check, chars);
+        }
     }
 
     private static long excessChars(@Nullable String output) {
@@ -132,10 +144,7 @@ final class LocalMemory {
     }
 
     private long bytes(LocalCheck check) {
-        if (check.memoryBytes == 0) {
-            check.memoryBytes = checkBytes(check.definition);
-        }
-        return check.memoryBytes;
+        return check.memoryBytes(LocalMemory::checkBytes);
     }
 
     /** Includes a maintenance check with a short reason, and the embedded check definitions. */

@@ -159,7 +159,7 @@ final class LocalTables {
 
     synchronized SortedMap<String, HealthCheck> checks() {
         SortedMap<String, HealthCheck> all = new TreeMap<>();
-        checks.values().forEach(entry -> all.put(entry.id(), entry.view));
+        checks.values().forEach(entry -> all.put(entry.id(), entry.view()));
         return all;
     }
 
@@ -167,10 +167,10 @@ final class LocalTables {
     @SuppressWarnings("GuardedBy")
     synchronized List<HealthCheck> checksOf(String serviceId) {
         List<HealthCheck> found = new ArrayList<>();
-        nodeChecks.stream().sorted().forEach(id -> found.add(entry(id).view));
+        nodeChecks.stream().sorted().forEach(id -> found.add(entry(id).view()));
         LocalService service = services.get(serviceId);
         if (service != null) {
-            service.checkIds.forEach(id -> found.add(entry(id).view));
+            service.checkIds.forEach(id -> found.add(entry(id).view()));
         }
         return found;
     }
@@ -232,8 +232,7 @@ final class LocalTables {
                         .filter(check -> Severity.of(check) == Severity.CRITICAL)
                         .map(check -> entry(check.checkId()))
                         .toList();
-        return !critical.isEmpty()
-                && critical.stream().allMatch(check -> check.hasResult && check.isProvisional);
+        return !critical.isEmpty() && critical.stream().allMatch(LocalCheck::hasProvisionalResult);
     }
 
     /**
@@ -374,7 +373,7 @@ final class LocalTables {
                 changeSet.removed().add(remove(check));
             } else {
                 service.checkIds.add(checkId);
-                check.view = ServiceMapper.withService(check.view, service.view);
+                check.updateService(service.view);
             }
         }
     }
@@ -419,7 +418,7 @@ final class LocalTables {
         if (old != null && old.isDefinedBy(definition, source)) {
             // A registration restarts the check's TTL and deregistration period. A reload does not.
             if (source != LocalState.Source.FILE) {
-                old.isFailing = false;
+                old.resetFailingPeriod();
                 changeSet.again().add(old);
             }
             return;
@@ -480,7 +479,7 @@ final class LocalTables {
         checks.remove(entry.id());
         nodeChecks.remove(entry.id());
         aliases.remove(entry);
-        entry.removed = true;
+        entry.markRemoved();
         LocalService service = services.get(entry.definition.serviceId());
         if (service != null) {
             service.checkIds.remove(entry.id());
@@ -550,10 +549,8 @@ final class LocalTables {
     synchronized void mergeFromCatalog(String group, SyncEntry remote, boolean isServicePending) {
         for (HealthCheck remoteCheck : remote.checks()) {
             LocalCheck check = checks.get(remoteCheck.checkId());
-            if (check != null
-                    && check.belongsTo(remoteCheck.serviceId())
-                    && check.view.status().equals(remoteCheck.status())) {
-                check.view = check.view.with(c -> c.since = remoteCheck.since());
+            if (check != null) {
+                check.mergeFromCatalog(remoteCheck);
             }
         }
         LocalService service = services.get(group);
@@ -569,8 +566,7 @@ final class LocalTables {
         service.view = service.view.withTags(remoteService.tags());
         service.hashed = null;
         for (String id : service.checkIds) {
-            LocalCheck check = entry(id);
-            check.view = ServiceMapper.withService(check.view, service.view);
+            entry(id).updateService(service.view);
         }
         notifyWatchers();
     }

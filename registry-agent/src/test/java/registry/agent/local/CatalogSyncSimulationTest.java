@@ -311,7 +311,7 @@ class CatalogSyncSimulationTest {
 
         private void setResult(LocalCheck check) {
             String status = pick(List.of(HealthCheck.PASSING, HealthCheck.CRITICAL));
-            check.view = ServiceMapper.withResult(check.view, status, clock.now(), "" + version);
+            LocalFixture.setResult(check, status, "" + version, clock);
         }
 
         private void schedule(String group) {

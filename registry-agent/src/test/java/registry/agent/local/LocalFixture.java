@@ -136,6 +136,12 @@ final class LocalFixture implements AutoCloseable {
                 .config();
     }
 
+    /** Sets a result without deferring its output. Even an unchanged status gets a new time. */
+    static void setResult(LocalCheck check, String status, String output, Clock clock) {
+        check.restoreResult(new LocalStore.Result(status, output, clock.millis(), 0));
+        check.mergeFromCatalog(check.view().with(c -> c.since = clock.now()));
+    }
+
     static Node node() {
         var addresses = new TreeMap<String, String>();
         addresses.put("lan", "10.0.0.1");

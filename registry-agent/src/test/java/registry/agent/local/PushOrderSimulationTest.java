@@ -289,7 +289,7 @@ class PushOrderSimulationTest {
         }
 
         private void setStatus(LocalCheck check, String status) {
-            check.view = ServiceMapper.withResult(check.view, status, clock.now(), "");
+            LocalFixture.setResult(check, status, "", clock);
         }
 
         private void commit(ChangeSet change) {
@@ -407,7 +407,7 @@ class PushOrderSimulationTest {
                             .filter(check -> check.serviceId().equals(group))
                             .filter(check -> {
                                 LocalCheck local = tables.checkEntry(check.checkId());
-                                return local == null || !isOversized(local.view);
+                                return local == null || !isOversized(local.view());
                             }));
         }
 
