@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,7 +71,6 @@ final class ClusterComponents {
     private final @Nullable WanDirectory datacenters;
 
     private final RetryingServerClient router;
-    private final LongSupplier raftTerm;
 
     /**
      * Tracks which cluster a client agent belongs to. Null on a server, because a server's cluster
@@ -101,7 +99,6 @@ final class ClusterComponents {
         members = new MemberMetadataPublisher(membership::publish, storage.tokens.nodeSecret());
         members.publish(new TreeMap<>());
         RaftStorage raftStorage = storage.raftStorage;
-        raftTerm = raftStorage == null ? () -> 0 : raftStorage::term;
         if (raftStorage == null) {
             server = null;
             datacenters = null;
@@ -280,11 +277,9 @@ final class ClusterComponents {
      * is not {@linkplain Server#isInitialized initialized}.
      */
     Optional<ReadinessLog.Leader> usableLeader() {
-        long term = raftTerm.getAsLong();
+        long term = raftTerm();
         Optional<String> leader = router.leaderAddress();
-        if (leader.isEmpty()
-                || term != raftTerm.getAsLong()
-                || (server != null && !server.isInitialized())) {
+        if (leader.isEmpty() || term != raftTerm() || (server != null && !server.isInitialized())) {
             return Optional.empty();
         }
         return membership.all().stream()
@@ -293,6 +288,10 @@ final class ClusterComponents {
                         IpAddresses.withPort(peer.address(), peer.rpcPort()).equals(leader.get()))
                 .map(peer -> new ReadinessLog.Leader(peer.name(), term))
                 .findFirst();
+    }
+
+    private long raftTerm() {
+        return server == null ? 0 : server.consensus().term();
     }
 
     void onServersChecked(Runnable listener) {

@@ -335,11 +335,6 @@ public final class RaftStorage {
         return raftLog;
     }
 
-    /** Returns the current Raft term, without blocking. */
-    public long term() {
-        return hardState.getTerm();
-    }
-
     HardState hardState() {
         return hardState;
     }
