@@ -94,7 +94,7 @@ final class ServerProblems {
                     .withAdvice(
                             List.of(
                                     new Advice(
-                                            "Check that the firewall allows connections to the server port",
+                                            "Check that the agents are running, and that the firewall allows connections to the server port",
                                             "")));
         }
         return noLeader(availableServers(servers) + ", but no election has succeeded")

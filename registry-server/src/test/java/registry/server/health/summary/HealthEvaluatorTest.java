@@ -687,7 +687,7 @@ class HealthEvaluatorTest {
                     false | 2 | s1 | The cluster has no leader: 1 of 2 servers is available, but a quorum requires 2. Server s1 is unreachable. Start s1, or check the network
                     false | 3 | s1=DATA_LOST s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Server s3 is unreachable. Server s1 is running with missing Raft data. Start s3, or check the network. Check the log on s1. With systemd: journalctl -u registry -u consul
                     false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs. With systemd: journalctl -u registry -u consul
-                    false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to the server port
+                    false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the agents are running, and that the firewall allows connections to the server port
                     true  | 3 | s3=DISCONNECTED | Server s3 is not accepting connections from the leader: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Check that the agent is running and the server port (ports.server, default 8300) is open on s3
                     false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that at least bootstrap_expect servers have joined: registry status
                     """)
