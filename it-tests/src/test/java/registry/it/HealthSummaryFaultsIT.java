@@ -207,7 +207,7 @@ final class HealthSummaryFaultsIT {
                 "one more failure will cause a loss of quorum");
         browser.awaitText(".change", "Elected leader");
         assertThat(cluster.awaitLeader().agent().log())
-                .containsPattern("election won: .* sent no heartbeat");
+                .containsPattern("leader election won: .* sent no heartbeat");
         browser.awaitText(".total", "No server can fail");
         browser.open(uiNode.client().agent() + "/ui/#/cluster");
         browser.awaitText(

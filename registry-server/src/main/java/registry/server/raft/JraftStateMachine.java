@@ -182,7 +182,7 @@ final class JraftStateMachine extends StateMachineAdapter {
             return;
         }
         lastWonTerm = term;
-        log.info("election won: term={} reason=\"{}\"", term, electionReason);
+        log.info("leader election won: term={} reason=\"{}\"", term, electionReason);
         listener.electionWon();
     }
 
@@ -214,7 +214,7 @@ final class JraftStateMachine extends StateMachineAdapter {
 
     @Override
     public void onStartFollowing(LeaderChangeContext context) {
-        log.debug(
+        log.info(
                 "following new leader: leader_raft_id={} term={}",
                 context.getLeaderId().getIp(),
                 context.getTerm());
