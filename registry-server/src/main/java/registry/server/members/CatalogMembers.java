@@ -170,7 +170,7 @@ public final class CatalogMembers {
      * Returns whether a node was registered through the catalog API and has no agent. Without ACLs,
      * a member with the node's ID counts as its agent.
      */
-    private boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
+    boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
         return node != null
                 && !hasAgent(catalog, node)
                 && (acl.enabled()

@@ -236,7 +236,10 @@ public final class SerfHealthReconciler {
 
     private void reconcileFailed(Peer member, List<Peer> all, List<CatalogRegistration> batch) {
         Node node = nodeUnlessCritical(member.name());
-        if (node != null && !isBeingRenamed(node, all) && isConfirmedGone(node)) {
+        if (node != null
+                && !hasBecomeExternal(node, member)
+                && !isBeingRenamed(node, all)
+                && isConfirmedGone(node)) {
             markCritical(node, batch);
         }
     }
@@ -244,11 +247,17 @@ public final class SerfHealthReconciler {
     private void reconcileLeft(Peer member) {
         Node node = CatalogTable.node(store.current(), member.name());
         if (node != null
+                && !hasBecomeExternal(node, member)
                 && !Keys.fold(node.node()).equals(self)
                 && isConfirmedGone(node)
                 && !isProtected(node.node())) {
             deregister(member.name(), "left");
         }
+    }
+
+    /** Returns whether an external node has taken the name since the members were listed. */
+    private boolean hasBecomeExternal(Node node, Peer member) {
+        return members.isExternal(store.current(), node, member);
     }
 
     /**

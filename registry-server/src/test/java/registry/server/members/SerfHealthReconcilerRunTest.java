@@ -9,8 +9,10 @@ import static registry.server.TestServer.RECONNECT_TIMEOUT;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.UUID;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
@@ -18,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
+import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
@@ -59,6 +62,9 @@ class SerfHealthReconcilerRunTest {
     private SerfHealthReconciler reconciler;
     private long term = 1;
     private boolean hasQuorum = true;
+
+    /** The writes of other clients, each of which follows the next write. */
+    private final Queue<Runnable> concurrentWrites = new ArrayDeque<>();
 
     @BeforeEach
     void startTermWithLiveMember() {
@@ -164,6 +170,26 @@ class SerfHealthReconcilerRunTest {
         runAfter(SECOND);
 
         assertThat(health("n2")).isEqualTo(expected);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"FAILED", "LEFT"})
+    void keepsExternalNodeThatTakesTheNameOfDepartedMemberDuringARun(MembershipView.State state) {
+        member("n3", 3, ALIVE);
+        runAfter(Duration.ofMinutes(1));
+        // The run has listed both members when it deregisters n2.
+        member("n2", 2, LEFT);
+        member("n3", 3, state);
+        concurrentWrites.add(() -> {
+            catalog.remove(new CatalogDeregistration("", "n3", "", ""));
+            var external = new Node("", "n3", "10.0.0.3", "dc1", null, null, null, 0, 0);
+            catalog.add(CatalogRegistration.on(external, null, List.of(), false));
+        });
+
+        runAfter(SECOND);
+
+        assertThat(CatalogTable.node(store.current(), "n3")).isNotNull();
+        assertThat(health("n3")).isEqualTo("absent");
     }
 
     @Test
@@ -313,6 +339,9 @@ class SerfHealthReconcilerRunTest {
         var tx = new Tx(store.current(), store.current().index() + 1, 0);
         R result = op.apply(tx);
         store.commit(tx);
+        if (!concurrentWrites.isEmpty()) {
+            concurrentWrites.remove().run();
+        }
         return result;
     }
 
