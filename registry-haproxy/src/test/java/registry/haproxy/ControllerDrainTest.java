@@ -115,7 +115,7 @@ final class ControllerDrainTest extends ControllerFixture {
         String entry =
                 """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
-                 "Service":{"ID":"w%1$d","Address":"127.0.0.1","Port":2000%1$d,"Weights":{"Passing":10,"Warning":1}},
+                 "Service":{"ID":"w%1$d","Address":"127.0.0.1","Port":2000%1$d,"Weights":{"Passing":%1$d0,"Warning":1}},
                  "Checks":[{"CheckID":"_service_maintenance:w%1$d","Status":"%2$s"}]}
                 """;
         registry.putRaw("web", "w1", entry.formatted(1, "passing"));
@@ -123,7 +123,7 @@ final class ControllerDrainTest extends ControllerFixture {
         awaitServing(20001);
         registry.putRaw("web", "w2", entry.formatted(2, "passing"));
         awaitServing(20001, 20002);
-        assertThat(server(20002).weight()).isEqualTo(10);
+        awaitServer(20002, slot -> slot.weight() == 20);
         await().untilAsserted(
                         () -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
         // Restart HAProxy while the instance is in maintenance. The new HAProxy process then loads
@@ -137,7 +137,7 @@ final class ControllerDrainTest extends ControllerFixture {
         awaitServing(20001, 20002);
         registry.putRaw("web", "w2", entry.formatted(2, "passing"));
         await().ignoreExceptions()
-                .until(() -> server(20002).weight() == 10 && !server(20002).isDraining());
+                .until(() -> server(20002).weight() == 20 && !server(20002).isDraining());
     }
 
     /**

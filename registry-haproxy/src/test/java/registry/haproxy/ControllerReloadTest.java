@@ -9,12 +9,26 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import registry.common.task.VirtualClock;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.reconcile.Reconciler;
+import registry.haproxy.reload.HaproxyProbe;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.UnixRuntimeApi;
+import registry.haproxy.status.StatusBoard;
 
 /**
  * Tests the controller after an operator reloads HAProxy. Old workers must route and drain their
@@ -23,6 +37,61 @@ import registry.haproxy.runtime.Slot;
  */
 @Tag("verify")
 final class ControllerReloadTest extends ControllerFixture {
+    /** The virtual clock stands still at the end, so the background writer cannot catch up. */
+    @Test
+    void writesPendingServerChangesBeforeRequestingReload() throws Exception {
+        start(web(""));
+        await().until(() -> status().contains("\"inSync\": true"));
+        long version = loadedVersion();
+        controller.detach();
+        ControllerConfig edited = config(web("backend: [retries 7]"));
+        var clock = new VirtualClock();
+        var desired = new DesiredState(directory.resolve("desired.json"), clock);
+        var probe =
+                new HaproxyProbe(
+                        edited.haproxy(),
+                        new UnixRuntimeApi(directory.resolve("ha.sock")),
+                        directory.resolve("master.sock"),
+                        null);
+        try (var reconciler =
+                new Reconciler(
+                        edited,
+                        desired,
+                        _ -> {},
+                        probe,
+                        new StatusBoard(directory),
+                        clock,
+                        () -> {},
+                        Assertions::fail)) {
+            BiConsumer<Integer, Duration> moveInstance =
+                    (port, elapsed) -> {
+                        var instance =
+                                new DesiredServer(
+                                        new Endpoint(InetAddress.getLoopbackAddress(), port),
+                                        1,
+                                        false,
+                                        "n/w");
+                        desired.applyResponse(
+                                edited.services().getFirst(),
+                                new HealthResponse(
+                                        List.of(instance), Set.of(), Set.of(), Set.of(), List.of()),
+                                port);
+                        reconciler.wake();
+                        clock.advance(elapsed);
+                    };
+            reconciler.start();
+            await().until(() -> {
+                moveInstance.accept(20001, Duration.ofMillis(30));
+                return file().contains("retries 7");
+            });
+            await().until(() -> {
+                moveInstance.accept(20002, Duration.ZERO);
+                return !Set.of(version, -1L).contains(loadedVersion());
+            });
+            assertThat(file()).contains(":20002 id").doesNotContain(":20001 id");
+        }
+    }
+
     @Test
     void idleClientsReachInstancesAddedAfterReload() throws Exception {
         try (var one = new BackendServer("one");

@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.haproxy.runtime.Slot;
 
@@ -163,19 +164,51 @@ final class HealthCheckTest extends ControllerFixture {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    true  | backend: [TABLE, SORRY]
+                    true  | backend: [cookie SRV insert dynamic, dynamic-cookie-key k], backup: dc2
+                    false | backend: [TABLE]
+                    false | backend: [SORRY]
+                    false | backend: [TABLE, SORRY], mode: tcp
+                    false | backend: [TABLE, SORRY], single_writer: true
+                    """)
+    void startsUncheckedOnlyIfClientsWouldStayOnBackup(boolean isServed, String settings)
+            throws Exception {
+        try (var unchecked = new BackendServer("unchecked");
+                var sorry = new BackendServer("sorry")) {
+            unchecked.stallChecks();
+            registry.put("web", "w1", "127.0.0.1", unchecked.port());
+            start(
+                    service(
+                            settings.replace("TABLE", "stick-table type ip size 1k, stick on src")
+                                    .replace(
+                                            "SORRY",
+                                            "'server sorry 127.0.0.1:%d backup id 99'"
+                                                    .formatted(sorry.port()))));
+            awaitServing(unchecked.port());
+            httpGet(frontend, "x", "/");
+            assertThat(unchecked.requests()).isEqualTo(isServed ? 1 : 0);
+        }
+    }
+
     /**
      * HAProxy logs a warning when it loads a server as down. With {@code zero-warning}, that
      * warning would prevent it from starting.
      */
-    @Test
-    void savedStateIsCompatibleWithZeroWarning() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"mode: tcp", "mode: tcp, server_options: agent-check agent-port 1"})
+    void savedStateIsCompatibleWithZeroWarning(String settings) throws Exception {
         try (var primary = new BackendServer("primary");
                 var replica = new BackendServer("replica")) {
             replica.failChecks();
             registry.put("web", "w1", "127.0.0.1", primary.port());
             registry.put("web", "w2", "127.0.0.1", replica.port());
-            start(configWith("global: [zero-warning]", service("mode: tcp")));
-            awaitSavedState(primary.port(), Slot::isInService);
+            start(configWith("global: [zero-warning]", service(settings)));
+            awaitSavedState(primary.port(), slot -> slot.admin() == 0);
             awaitSavedState(replica.port(), slot -> slot.hasFailedCheck());
             replica.stallChecks();
             reload();

@@ -12,7 +12,6 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -83,7 +82,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     private final SplittableRandom random = new SplittableRandom(SEED);
     private final SoftAssertions softly = new SoftAssertions();
     private final int plainPort = RealHaproxy.freePort();
-    private Process plain;
+    private PlainHaproxy plain;
 
     static Stream<Rules> rules() {
         List<String> tenant = List.of("http-request set-var(txn.tenant) req.hdr(user)");
@@ -161,8 +160,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     @AfterEach
     void stopPlainProxyAndInstances() {
         if (plain != null) {
-            plain.descendants().forEach(ProcessHandle::destroyForcibly);
-            plain.destroyForcibly();
+            plain.close();
         }
         instances.forEach(instance -> instance.stop(0));
     }
@@ -300,28 +298,10 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
         boolean keepsIdleClients =
                 file().replaceFirst("(?s).*\nfrontend (web:in|site)\n(.*?)default_backend.*", "$2")
                         .contains("idle-close-on-response");
-        String text =
-                "global\nmaxconn 500\nlocalpeer local\nstats socket %1$s/plain.sock level admin expose-fd listeners\n"
-                                .formatted(directory)
-                        + sections(rules, plainPort, keepsIdleClients, servers.toString())
-                                .replace("expire 1h", "expire 1h peers tables");
-        if (text.contains("peers tables")) {
-            text += "peers tables\nbind %s/peer.sock\nserver local\n".formatted(directory);
-        }
-        Path file = Files.writeString(directory.resolve("plain.cfg"), text);
         plain =
-                new ProcessBuilder(
-                                RealHaproxy.binary(),
-                                "-W",
-                                "-db",
-                                "-S",
-                                directory + "/plain-master.sock",
-                                "-f",
-                                file.toString())
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("plain.log").toFile())
-                        .start();
-        awaitBoth("show info", info -> info.contains("Pid: "));
+                new PlainHaproxy(
+                        directory,
+                        sections(rules, plainPort, keepsIdleClients, servers.toString()));
     }
 
     private void awaitBoth(String command, Predicate<String> condition) {

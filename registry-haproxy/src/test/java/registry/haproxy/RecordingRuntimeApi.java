@@ -15,7 +15,7 @@ import registry.haproxy.runtime.RuntimeApi;
  */
 public final class RecordingRuntimeApi implements RuntimeApi {
     public static final String HEADER =
-            "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_time_since_last_change srv_port srv_check_status srv_agent_state\n";
+            "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_time_since_last_change srv_port srv_check_status srv_agent_state srv_check_state\n";
 
     private final Map<String, String> replies = new ConcurrentHashMap<>();
     private final List<String> sent = new CopyOnWriteArrayList<>();

@@ -11,6 +11,9 @@ import java.net.Socket;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.haproxy.runtime.Slot;
 
 /**
  * Tests that an HAProxy server that is changed at run time behaves like a server that is declared
@@ -85,6 +88,173 @@ final class ServerReuseTest extends ControllerFixture {
                 }
             }
         }
+    }
+
+    /**
+     * With {@code fall 100}, only a server that has never passed goes down at its first failure.
+     */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void successorOfFailedInstanceServesUntilItsOwnCheckFails(boolean reloads) throws Exception {
+        try (var old = new BackendServer("old");
+                var bad = new BackendServer("bad");
+                var next = new BackendServer("new")) {
+            bad.failChecks();
+            next.stallChecks();
+            registry.put("web", "w1", "", old.port());
+            registry.put("web", "w2", "", bad.port());
+            start(
+                    web("slots: 2")
+                            .replace(
+                                    "/health",
+                                    "/health, timeout: 1h, fall: 100, fast_interval: 2s, rise: 1"));
+            awaitServer(old.port(), Slot::isUp);
+            await().until(() -> status().contains("unexpected status code"));
+
+            registry.put("web", "w2", "", next.port());
+            awaitSavedState(next.port(), slot -> !slot.isUp());
+            await().until(() -> next.checks() > 0 && !status().contains("unexpected status code"));
+            assertThat(server(next.port()).hasFailedCheck()).as("in HAProxy").isTrue();
+            awaitSavedState(next.port(), slot -> !slot.hasFailedCheck());
+
+            registry.remove("web", "w1");
+            awaitServing(next.port());
+            if (reloads) {
+                await().until(() -> !file().contains(":" + old.port() + " "));
+                reload();
+            }
+            assertThat(httpGet(frontend, "x", "/")).endsWith("new");
+
+            next.failChecks();
+            next.release();
+            await().until(() -> status().contains("unexpected status code"));
+            assertThat(httpGet(frontend, "x", "/")).contains("503");
+        }
+    }
+
+    @Test
+    void successorWithTheSameFailureIsReportedAndStaysDown() throws Exception {
+        try (var old = new BackendServer("old");
+                var bad = new BackendServer("bad");
+                var worse = new BackendServer("worse")) {
+            bad.failChecks();
+            worse.failChecks();
+            registry.put("web", "w1", "", old.port());
+            registry.put("web", "w2", "", bad.port());
+            start(web("slots: 2"));
+            awaitServer(old.port(), Slot::isUp);
+            awaitServer(bad.port(), Slot::hasFailedCheck);
+            registry.put("web", "w2", "", worse.port());
+            awaitSavedState(worse.port(), Slot::hasFailedCheck);
+
+            worse.stallChecks();
+            registry.remove("web", "w1");
+            awaitServing(worse.port());
+            assertThat(httpGet(frontend, "x", "/")).contains("503");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"down 50%", "drain 50%", "maint 50%", "0%"})
+    void agentReportCountsUntilInstanceReturnsFromMaintenance(String report) throws Exception {
+        int agentPort = RealHaproxy.freePort();
+        try (var old = new BackendServer("old");
+                var next = new BackendServer("new");
+                var agent = new AgentCheckServer("127.0.0.1", agentPort, "")) {
+            registry.put("web", "w1", "", old.port());
+            start(
+                    web("server_options: agent-check agent-inter 200ms agent-port " + agentPort)
+                            .replace("/health", "/health, timeout: 1h"));
+            awaitUp(old);
+            // From now on, only the successor follows the agent.
+            RealHaproxy.send(
+                    directory.resolve("ha.sock"), "set server web/srv1 agent-addr 127.0.0.2");
+            await().until(() -> status().contains("\"inSync\": true"));
+            next.stallChecks();
+            registry.put("web", "w2", "", next.port());
+            await().until(() -> next.checks() > 0);
+            agent.report(report);
+            awaitServer(next.port(), slot -> slot.weight() < 100);
+            agent.report("");
+
+            registry.remove("web", "w1");
+            awaitServing(next.port());
+            assertThat(httpGet(frontend, "x", "/")).contains("503");
+
+            registry.putWithCheck("web", "w2", next.port(), "_node_maintenance", "critical");
+            awaitServer(next.port(), slot -> !slot.isAgentEnabled());
+            next.release();
+            registry.put("web", "w2", "", next.port());
+            awaitUp(next);
+            assertThat(server(next.port()).weight()).isEqualTo(100);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"balance: static-rr", "server_options: agent-check agent-port 1"})
+    void instanceWithWeightZeroGetsNoRequest(String settings) throws Exception {
+        try (var one = new BackendServer("one");
+                var idle = new BackendServer("idle")) {
+            putWeighted("w1", one, 1);
+            start(web("health: warning\n" + settings));
+            awaitUp(one);
+            putWeighted("w2", idle, 0);
+            awaitSavedState(idle.port(), Slot::isUp);
+            controller.detach();
+            for (int request = 0; request < 16; request++) {
+                if (request == 8) {
+                    reload();
+                }
+                assertThat(httpGet(frontend, "x", "/")).endsWith("one");
+            }
+        }
+    }
+
+    @Test
+    void successorWithUsualStaticWeightNeedsNoReload() throws Exception {
+        try (var old = new BackendServer("old");
+                var next = new BackendServer("new")) {
+            putWeighted("w", old, 10);
+            start(web("health: warning\nbalance: uri"));
+            awaitUp(old);
+            long version = loadedVersion();
+            putWeighted("w", next, 10);
+            awaitServer(next.port(), slot -> slot.isUp() && slot.weight() == 10);
+            assertThat(loadedVersion()).isEqualTo(version);
+        }
+    }
+
+    /** A static algorithm rejects every other weight for a server that was loaded with weight 0. */
+    @Test
+    void lastServerStaysUntilSuccessorHasItsStaticWeight() throws Exception {
+        try (var old = new BackendServer("old");
+                var next = new BackendServer("new")) {
+            putWeighted("w1", old, 1);
+            putWeighted("w2", next, 0);
+            start(web("health: warning\nbalance: uri"));
+            awaitUp(old.port(), next.port());
+            putWeighted("w2", next, 1);
+            registry.putWithCheck("web", "w1", old.port(), "_node_maintenance", "critical");
+            await().until(() -> {
+                String response = httpGet(frontend, "x", "/");
+                assertThat(response).startsWith("HTTP/1.1 200");
+                return response.endsWith("new");
+            });
+            awaitServer(old.port(), Slot::isDraining);
+        }
+    }
+
+    /** Registers an instance with a warning, because only that state can have weight 0. */
+    private void putWeighted(String id, BackendServer instance, int weight) {
+        registry.putRaw(
+                "web",
+                id,
+                """
+                {"Node":{"Node":"n1","Address":"127.0.0.1"},
+                 "Service":{"ID":"%s","Service":"web","Port":%d,"Weights":{"Passing":1,"Warning":%d}},
+                 "Checks":[{"CheckID":"c","Status":"warning"}]}
+                """
+                        .formatted(id, instance.port(), weight));
     }
 
     private void awaitUp(BackendServer only) {

@@ -122,6 +122,11 @@ public final class StubRegistry implements AutoCloseable {
         changed();
     }
 
+    /** Runs changes so that a query sees all of them or none. */
+    synchronized void atomically(Runnable changes) {
+        changes.run();
+    }
+
     synchronized void remove(String service, String id) {
         services.getOrDefault(service, new HashMap<>()).remove(id);
         changed();

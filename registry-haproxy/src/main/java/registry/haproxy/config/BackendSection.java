@@ -17,6 +17,8 @@ public record BackendSection(List<String> inherited, List<String> declared) {
 
     private static final Pattern COMMENT = Pattern.compile("(^|\\s)#.*");
     private static final Pattern SPACES = Pattern.compile("\\s+");
+    private static final Pattern BACKUP =
+            Pattern.compile("(default-server|server(-template)? \\S+ \\S+)( .*)? backup( .*)?");
     private static final Pattern CHECK =
             Pattern.compile(
                     "(option (httpchk|smtpchk|ssl-hello-chk|(?!log-)\\S+-check)|(http|tcp)-check)( .*)?");
@@ -74,6 +76,16 @@ public record BackendSection(List<String> inherited, List<String> declared) {
 
     public boolean isHttp() {
         return last("mode").orElse("").equals("mode http");
+    }
+
+    /** Returns whether a cookie or a stick table ties clients to servers. */
+    public boolean hasPersistence() {
+        return has("cookie") || has("stick");
+    }
+
+    /** Returns whether one of the user's own servers is a backup. */
+    public boolean hasBackupServer() {
+        return declared.stream().anyMatch(BACKUP.asMatchPredicate());
     }
 
     /** Returns the options of all {@code default-server} lines, each preceded by a space. */

@@ -59,7 +59,7 @@ public record Plan(
                         new ConfigWriter.Written(0, null, null),
                         null);
         var state = new ReloadState(config.haproxy().installation().config(), null, 0);
-        return new Planner(new ConfigRenderer(config), seen, state)
+        return new Planner(new ConfigRenderer(config), seen, state, new SlotHistory())
                 .plan(desired.views(config.services()), true, 0);
     }
 
@@ -157,6 +157,17 @@ public record Plan(
         Worker worker = seen.lastKnown();
         Map<String, List<Slot>> states =
                 new HashMap<>(worker == null ? Map.of() : worker.allServers());
+        // A reload must not undo an admission, so these servers count as new.
+        for (SlotPlan plan : slotPlans) {
+            if (!plan.admitted().isEmpty()) {
+                states.computeIfPresent(
+                        plan.service().key(),
+                        (_, slots) ->
+                                slots.stream()
+                                        .filter(slot -> !plan.admitted().contains(slot))
+                                        .toList());
+            }
+        }
         Structure running = reload.running();
         if (worker != null && running != null && running.version() != onDisk.version()) {
             running.backends()

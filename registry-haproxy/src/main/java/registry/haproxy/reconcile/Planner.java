@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState.View;
@@ -46,9 +47,13 @@ import registry.haproxy.runtime.Worker;
  * of slots.
  */
 final class Planner {
+    /** The instances to list in the file: those that have a slot, by number, and the others. */
+    private record Listing(Map<Integer, DesiredServer> placed, List<DesiredServer> unplaced) {}
+
     private final ConfigRenderer renderer;
     private final Observation seen;
     private final ReloadState state;
+    private final SlotHistory history;
 
     /**
      * The structure of the last known worker, or null if either is unknown. It is the running
@@ -61,7 +66,7 @@ final class Planner {
     private final List<SlotPlan> slotPlans = new ArrayList<>();
     private final List<SlotPlan> reservePlans = new ArrayList<>();
     private final Map<String, Integer> slotCounts = new HashMap<>();
-    private final Map<String, Map<Integer, DesiredServer>> placements = new HashMap<>();
+    private final Map<String, Listing> listings = new HashMap<>();
     private final List<String> problems = new ArrayList<>();
 
     /** The keys of the backends that have more instances than slots. */
@@ -75,7 +80,8 @@ final class Planner {
      *
      * @param state the state of the reload after the previous pass
      */
-    Planner(ConfigRenderer renderer, Observation seen, ReloadState state) {
+    Planner(ConfigRenderer renderer, Observation seen, ReloadState state, SlotHistory history) {
+        this.history = history;
         this.renderer = renderer;
         this.seen = seen;
         this.state = state;
@@ -119,7 +125,7 @@ final class Planner {
                 services,
                 slotPlans,
                 reservePlans,
-                new SlotLayout(placements),
+                layout(reload.onDisk()),
                 Objects.requireNonNullElse(reload.target(), wanted),
                 reload,
                 reloadReason,
@@ -157,21 +163,21 @@ final class Planner {
                         view.instances(), service.balancing().split(), Plan.health(slots));
         Worker worker = seen.lastKnown();
         if (!view.isKnown()) {
-            placements.put(key, inService(slots));
+            list(key, inService(slots), List.of());
         } else if (worker == null || backend == null || slots.isEmpty()) {
             // HAProxy does not have the backend yet, so only the file lists its servers.
-            placements.put(key, SlotLayout.fill(Map.of(), weights.served()));
+            list(key, Map.of(), weights.served());
         } else {
             SlotPlan plan = planSlots(view, backend, worker, weights.served());
             slotPlans.add(plan);
-            placements.put(key, listedServers(plan));
+            listServers(plan);
             reservePlans.add(planReserve(service, backend, worker, weights.withheld()));
             makeRoomForUnplaced(plan, backend, slots);
         }
         return weights.served();
     }
 
-    private static SlotPlan planSlots(
+    private SlotPlan planSlots(
             View view, Backend backend, Worker worker, List<DesiredServer> instances) {
         List<Slot> slots = worker.slots(view.service().key());
         Predicate<Slot> isConnected = worker.connected()::contains;
@@ -180,11 +186,20 @@ final class Planner {
                         ? slots
                         : SlotPlan.withoutRetired(slots, instances, isConnected);
         Admission admission = backend.check().admission();
-        return SlotPlan.of(
-                view.service(), admission, instances, view.expired(), usable, isConnected);
+        var pool = new SlotPlan.Pool(usable, isConnected, history, maxKept(backend, slots.size()));
+        return SlotPlan.of(view.service(), admission, instances, view.expired(), pool);
     }
 
-    private static SlotPlan planReserve(
+    /**
+     * Returns {@link SlotPlan.Pool#maxKept}. Half of the slots are released, because reusing one is
+     * faster than a reload, and the only way forward if reloads fail.
+     */
+    private int maxKept(Backend backend, int slots) {
+        boolean canReload = seen.hasMaster() && state.rejection() == null;
+        return backend.reusesSlots() ? Math.max(canReload ? 1 : 0, slots / 2) : slots;
+    }
+
+    private SlotPlan planReserve(
             ServiceConfig service, Backend backend, Worker worker, List<DesiredServer> withheld) {
         List<Slot> reserve =
                 worker.allServers().getOrDefault(service.key(), List.of()).stream()
@@ -193,23 +208,49 @@ final class Planner {
         List<DesiredServer> standIn = withheld.stream().limit(1).toList();
         Admission admission = backend.check().admission();
         Admission checked = admission == Admission.IMMEDIATE ? admission : Admission.AFTER_CHECK;
-        return SlotPlan.of(
-                service, checked, standIn, Set.of(), reserve, worker.connected()::contains);
+        var pool = new SlotPlan.Pool(reserve, worker.connected()::contains, history, 0);
+        return SlotPlan.of(service, checked, standIn, Set.of(), pool);
     }
 
     /**
-     * Returns the servers to list in the file. A new writer is left out. Otherwise, a reload could
+     * Lists the servers of a plan in the file. A new writer is left out. Otherwise, a reload could
      * put it into service before {@link WriterHandover} has closed the connections to the old one.
      */
-    private Map<Integer, DesiredServer> listedServers(SlotPlan plan) {
+    private void listServers(SlotPlan plan) {
         boolean hasNewWriter =
                 WriterHandover.isPending(plan)
                         || (plan.service().balancing().singleWriter()
                                 && !plan.unplaced().isEmpty());
         if (hasNewWriter && seen.worker() != null) {
-            return Map.of();
+            list(plan.service().key(), Map.of(), List.of());
+        } else {
+            list(plan.service().key(), plan.placed(), plan.unplaced());
         }
-        return SlotLayout.fill(plan.placed(), plan.unplaced());
+    }
+
+    private void list(String key, Map<Integer, DesiredServer> placed, List<DesiredServer> others) {
+        listings.put(key, new Listing(placed, others));
+    }
+
+    /** Returns the servers of the file, in which the unplaced instances have slots too. */
+    private SlotLayout layout(@Nullable Structure onDisk) {
+        Map<String, Map<Integer, DesiredServer>> backends = new HashMap<>();
+        listings.forEach((key, listing) -> {
+            Map<Integer, DesiredServer> servers = new TreeMap<>(listing.placed());
+            Backend backend = onDisk == null ? null : onDisk.backends().get(key);
+            int slots =
+                    Math.max(
+                            backend == null ? 0 : backend.slots(),
+                            servers.size() + listing.unplaced().size());
+            List<Integer> vacant =
+                    IntStream.rangeClosed(1, slots)
+                            .boxed()
+                            .filter(number -> !servers.containsKey(number))
+                            .toList();
+            servers.putAll(history.assign(key, listing.unplaced(), vacant));
+            backends.put(key, servers);
+        });
+        return new SlotLayout(backends);
     }
 
     /** Requests a reload or more slots if that is the only way to place all instances. */
@@ -305,7 +346,7 @@ final class Planner {
                 service.balancing().singleWriter() ? List.of() : next.instances();
         var weights =
                 ServerWeights.assign(instances, service.balancing().split(), _ -> Health.ABSENT);
-        placements.put(service.key(), SlotLayout.fill(Map.of(), weights.served()));
+        list(service.key(), Map.of(), weights.served());
     }
 
     /** Returns the view that the backend of a service follows in a structure. */

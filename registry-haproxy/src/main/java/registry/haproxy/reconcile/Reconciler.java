@@ -47,13 +47,14 @@ import registry.haproxy.status.StatusMonitor;
  *   <li><b>Observe</b> HAProxy, its master and the progress of the background work.
  *   <li><b>Plan</b> the changes; see {@link Plan}.
  *   <li><b>Apply</b> the plan. Commands go to HAProxy directly. Validation, the {@link
- *       ConfigWriter} and the {@link StatusMonitor} run in the background, so that they never delay
- *       a server change.
+ *       ConfigWriter} and the {@link StatusMonitor} run in the background, so that they do not
+ *       delay server changes. Only a reload waits for the files.
  * </ol>
  *
  * <p>The loop is level-triggered. It compares the desired state with what HAProxy reports, not with
  * the commands that it sent earlier, so a restart of either process or a manual change needs no
- * special handling. The public methods are thread-safe. All other state belongs to the loop.
+ * special handling. Only {@link SlotHistory} remembers earlier states of the servers. The public
+ * methods are thread-safe. All other state belongs to the loop.
  */
 public final class Reconciler implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Reconciler.class);
@@ -81,6 +82,7 @@ public final class Reconciler implements AutoCloseable {
     private final ConfigValidator validator;
     private final OldWorkers oldWorkers;
     private final StatusMonitor monitor;
+    private final SlotHistory history = new SlotHistory();
 
     // Without a limit, a flapping instance would produce thousands of log lines.
     private final LogRateLimiter changeLog = new LogRateLimiter(Duration.ofSeconds(10));
@@ -225,6 +227,7 @@ public final class Reconciler implements AutoCloseable {
                     haproxy.observe(
                             connection,
                             renderer.config(),
+                            worker -> history.observe(worker, renderer::checkInterval, now),
                             writer.written(),
                             validator.result(),
                             now);
@@ -234,7 +237,7 @@ public final class Reconciler implements AutoCloseable {
                             version -> renderer = new ConfigRenderer(renderer.config(), version));
             boolean hasWaited = now - configuredAt >= FIRST_RESPONSE_TIMEOUT.toNanos();
             var plan =
-                    new Planner(renderer, seen, reload)
+                    new Planner(renderer, seen, reload, history)
                             .plan(desired.views(watched), hasWaited, now);
             lastPlan = plan;
             isBusy = apply(plan, seen, connection.session(), problems, now);
@@ -293,6 +296,7 @@ public final class Reconciler implements AutoCloseable {
             // Until the next pass lists the new writer in the file, a reload would lose it.
             loop.wake();
         }
+        plan.slotPlans().forEach(history::recordAdmissions);
         if (plan.reloadReason() != null) {
             forceReload(plan.reloadReason());
         }
@@ -319,6 +323,8 @@ public final class Reconciler implements AutoCloseable {
                                 ? "HAProxy reload did not take effect, retrying: config_version={}"
                                 : "reloading HAProxy: config_version={}",
                         Objects.requireNonNull(reload.onDisk()).version());
+                // The new worker would undo any server change that is not in the file yet.
+                writer.flush();
                 monitor.expectReload();
                 haproxy.reload();
             }

@@ -24,6 +24,8 @@ import registry.haproxy.runtime.SlotChange;
  * @param cleanups the changes that close remaining connections and free slots; applied last
  * @param placed the instance that each slot has after the changes, by slot number
  * @param unplaced the instances for which there is no free slot
+ * @param admitted the slots that the changes bring up without a check
+ * @param isMakingRoom whether instances are waiting for a slot, and a later pass may find one free
  */
 public record SlotPlan(
         ServiceConfig service,
@@ -31,7 +33,20 @@ public record SlotPlan(
         List<SlotChange> additions,
         List<SlotChange> cleanups,
         Map<Integer, DesiredServer> placed,
-        List<DesiredServer> unplaced) {
+        List<DesiredServer> unplaced,
+        Set<Slot> admitted,
+        boolean isMakingRoom) {
+    /**
+     * The slots that a plan can use.
+     *
+     * @param slots the servers as HAProxy currently reports them
+     * @param isConnected tests whether a server still has connections. It is called only for
+     *     servers that are out of service.
+     * @param maxKept the number of departing servers that may stay in service while their
+     *     successors wait for a slot or a weight
+     */
+    record Pool(List<Slot> slots, Predicate<Slot> isConnected, SlotHistory history, int maxKept) {}
+
     /**
      * Returns the slots that are not retired. A slot is retired if it is out of service, has no
      * connections, and still has the address of an instance that is no longer desired. Some
@@ -58,12 +73,9 @@ public record SlotPlan(
                 && unplaced.isEmpty();
     }
 
-    /**
-     * Returns whether this plan removes servers while instances are waiting for a slot. The next
-     * pass may be able to reuse the freed slots.
-     */
-    boolean isMakingRoom() {
-        return !unplaced.isEmpty() && !removals.isEmpty();
+    SlotPlan withoutAdditions() {
+        return new SlotPlan(
+                service, removals, List.of(), cleanups, placed, unplaced, Set.of(), isMakingRoom);
     }
 
     /**
@@ -83,17 +95,13 @@ public record SlotPlan(
      *
      * @param instances the desired instances, with distinct endpoints
      * @param expired the instances whose drain time has passed; their connections are closed
-     * @param slots the servers as HAProxy currently reports them
-     * @param isConnected tests whether a server still has connections. It is called only for
-     *     servers that are out of service.
      */
     static SlotPlan of(
             ServiceConfig service,
             Admission admission,
             List<DesiredServer> instances,
             Set<Endpoint> expired,
-            List<Slot> slots,
-            Predicate<Slot> isConnected) {
-        return new SlotPlanner(service, admission, expired, slots, isConnected).plan(instances);
+            Pool pool) {
+        return new SlotPlanner(service, admission, expired, pool).plan(instances);
     }
 }

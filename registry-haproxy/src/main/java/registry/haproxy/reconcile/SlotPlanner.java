@@ -1,16 +1,13 @@
 package registry.haproxy.reconcile;
 
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Queue;
 import java.util.Set;
-import java.util.function.Predicate;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -22,11 +19,12 @@ import registry.haproxy.runtime.SlotChange;
  * The computation of one {@link SlotPlan}. An instance of this class is used once.
  *
  * <ol>
- *   <li>Find the slot that each desired instance already has.
- *   <li>Choose the {@link Succession}.
- *   <li>Update each of these slots, and take every other slot one step toward being idle: out of
- *       service first, and then without connections.
- *   <li>Give the idle slots to the instances that have none, and free the rest.
+ *   <li>Find the slot that each desired instance already has, and let {@link SlotHistory} choose
+ *       idle slots for the others.
+ *   <li>If no usable server would stay, decide how to bridge the gap. Successors skip their first
+ *       check if the {@link Admission} allows it. If none can serve yet, old servers are kept.
+ *   <li>Update the assigned slots, and take every other slot one step toward being free: out of
+ *       service first, then without connections, and then without an address.
  *   <li>Order the removals after the additions if the backend would otherwise be briefly empty.
  * </ol>
  */
@@ -36,131 +34,177 @@ final class SlotPlanner {
     // one command instead of four.
     private static final long LINGER_SECONDS = 2;
 
-    /** The transition from the current servers of the backend to the desired ones. */
-    private enum Succession {
-        /** A usable server stays, so the backend can wait for the others. */
-        OVERLAPPING,
-        /**
-         * No usable server stays. New servers enter service unchecked, and waiting ones are marked
-         * up.
-         */
-        SKIP_FIRST_CHECK,
-        /**
-         * The usable servers are no longer desired, but keep serving until a successor has been
-         * checked.
-         */
-        KEEP_UNTIL_CHECKED,
-        /** No usable server stays, and the successors enter service in the usual way. */
-        REPLACING
+    /** How soon an instance that is not serving can take requests, from best to worst. */
+    private enum Readiness {
+        READY,
+        /** The first check can be a whole interval away. */
+        AWAITS_CHECK,
+        AWAITS_SLOT_OR_WEIGHT,
+        UNUSABLE
     }
 
     private final ServiceConfig service;
     private final Admission admission;
     private final Set<Endpoint> expired;
-    private final List<Slot> slots;
-    private final Predicate<Slot> isConnected;
+    private final SlotPlan.Pool pool;
 
     private final Map<Endpoint, DesiredServer> desired = new LinkedHashMap<>();
 
-    /** The slot that each desired endpoint already has, if it has one. */
-    private final Map<Endpoint, Slot> existing = new HashMap<>();
+    /** The current or new slot of each desired endpoint, if it has one. */
+    private final Map<Endpoint, Slot> assigned = new HashMap<>();
 
-    private final List<Slot> idle = new ArrayList<>();
     private final List<SlotChange> removals = new ArrayList<>();
     private final List<SlotChange> additions = new ArrayList<>();
     private final List<SlotChange> cleanups = new ArrayList<>();
     private final Map<Integer, DesiredServer> placed = new HashMap<>();
     private final List<DesiredServer> unplaced = new ArrayList<>();
+    private final Set<Slot> admitted = new HashSet<>();
 
     /** Creates a planner. {@link SlotPlan#of} describes the parameters. */
     SlotPlanner(
-            ServiceConfig service,
-            Admission admission,
-            Set<Endpoint> expired,
-            List<Slot> slots,
-            Predicate<Slot> isConnected) {
+            ServiceConfig service, Admission admission, Set<Endpoint> expired, SlotPlan.Pool pool) {
         this.service = service;
         this.admission = admission;
         this.expired = expired;
-        this.slots = slots;
-        this.isConnected = isConnected;
+        this.pool = pool;
     }
 
     SlotPlan plan(List<DesiredServer> instances) {
         instances.forEach(instance -> desired.put(instance.endpoint(), instance));
         findExistingSlots();
-        Succession succession = chooseSuccession();
-        slots.forEach(slot -> planSlot(slot, succession));
-        assignIdleSlots(succession);
-        if (mustAddBeforeRemoving(succession)) {
+        assignIdleSlots();
+        List<Slot> usable = pool.slots().stream().filter(SlotPlanner::isUsable).toList();
+        boolean hasOverlap = usable.stream().anyMatch(this::remainsUsable);
+        boolean losesLastServer = !hasOverlap && !usable.isEmpty();
+        Set<Slot> kept = losesLastServer ? Set.copyOf(serversToKeep(usable)) : Set.of();
+        for (Slot slot : pool.slots()) {
+            DesiredServer instance = placed.get(slot.id());
+            if (kept.contains(slot)) {
+                placed.put(slot.id(), slot.toDesiredServer());
+            } else if (instance != null) {
+                update(slot, instance, admission.waitsForCheck(hasOverlap));
+                if (losesLastServer && instance.takesRequests()) {
+                    admitIfWaiting(slot);
+                }
+            } else {
+                vacate(slot);
+            }
+        }
+        boolean isMakingRoom =
+                !unplaced.isEmpty()
+                        && (!removals.isEmpty()
+                                || pool.slots().stream().anyMatch(Slot::expectsLateAgentReply));
+        // Two writers must never overlap.
+        if (!hasOverlap && !additions.isEmpty() && !service.balancing().singleWriter()) {
             additions.addAll(removals);
             removals.clear();
         }
-        return new SlotPlan(service, removals, additions, cleanups, placed, unplaced);
+        return new SlotPlan(
+                service, removals, additions, cleanups, placed, unplaced, admitted, isMakingRoom);
     }
 
     /** If several slots have the same endpoint, one that is in service is preferred. */
     private void findExistingSlots() {
-        for (Slot slot : slots) {
+        for (Slot slot : pool.slots()) {
             if (desired.containsKey(slot.endpoint())) {
-                existing.merge(
+                assigned.merge(
                         slot.endpoint(),
                         slot,
                         (first, other) ->
                                 first.isInService() || !other.isInService() ? first : other);
             }
         }
-    }
-
-    private Succession chooseSuccession() {
-        if (slots.stream().anyMatch(this::remainsUsable)) {
-            return Succession.OVERLAPPING;
-        }
-        if (slots.stream().noneMatch(SlotPlanner::isUsable)) {
-            return Succession.REPLACING;
-        }
-        if (admission == Admission.AFTER_CHECK_UNLESS_ALONE) {
-            return Succession.SKIP_FIRST_CHECK;
-        }
-        if (admission == Admission.IMMEDIATE || service.retention().onEmpty().isZero()) {
-            return Succession.REPLACING;
-        }
-        // The first check of a successor can be a whole interval away.
-        return desired.values().stream().anyMatch(this::willBeChecked)
-                ? Succession.KEEP_UNTIL_CHECKED
-                : Succession.REPLACING;
-    }
-
-    private void planSlot(Slot slot, Succession succession) {
-        DesiredServer instance = desired.get(slot.endpoint());
-        if (instance != null && slot.equals(existing.get(slot.endpoint()))) {
-            update(slot, instance, succession);
-        } else if (succession == Succession.KEEP_UNTIL_CHECKED && isUsable(slot)) {
-            placed.put(slot.id(), slot.toDesiredServer());
-        } else if (slot.isInService()) {
-            takeOutOfService(slot);
-        } else if (!slot.isUnused() && isConnected.test(slot)) {
-            closeConnectionsIfDue(slot);
-        } else {
-            idle.add(slot);
+        for (DesiredServer instance : desired.values()) {
+            Slot slot = assigned.get(instance.endpoint());
+            if (slot == null) {
+                unplaced.add(instance);
+            } else {
+                placed.put(slot.id(), instance);
+            }
         }
     }
 
-    private void update(Slot slot, DesiredServer instance, Succession succession) {
+    private void assignIdleSlots() {
+        List<Slot> idle =
+                pool.slots().stream()
+                        .filter(slot -> isIdle(slot) && !placed.containsKey(slot.id()))
+                        .toList();
+        placed.putAll(
+                pool.history()
+                        .assign(service.key(), unplaced, idle.stream().map(Slot::id).toList()));
+        for (Slot slot : idle) {
+            DesiredServer instance = placed.get(slot.id());
+            if (instance != null) {
+                assigned.put(instance.endpoint(), slot);
+            }
+        }
+        unplaced.removeIf(instance -> assigned.containsKey(instance.endpoint()));
+    }
+
+    /** Returns those of the departing servers that stay because no successor can serve yet. */
+    private List<Slot> serversToKeep(List<Slot> departing) {
+        if (service.balancing().singleWriter() || service.retention().onEmpty().isZero()) {
+            return List.of();
+        }
+        Readiness best =
+                desired.values().stream()
+                        .map(this::readiness)
+                        .min(Comparator.naturalOrder())
+                        .orElse(Readiness.UNUSABLE);
+        int limit =
+                switch (best) {
+                    case READY, UNUSABLE -> 0;
+                    case AWAITS_CHECK -> departing.size();
+                    case AWAITS_SLOT_OR_WEIGHT -> pool.maxKept();
+                };
+        return departing.stream().filter(slot -> !getsZeroWeight(slot)).limit(limit).toList();
+    }
+
+    private Readiness readiness(DesiredServer instance) {
+        if (!instance.takesRequests()) {
+            return Readiness.UNUSABLE;
+        }
+        Slot slot = assigned.get(instance.endpoint());
+        if (slot == null) {
+            return Readiness.AWAITS_SLOT_OR_WEIGHT;
+        }
+        boolean isUnchecked = !slot.isInService() || slot.isAwaitingCheck();
+        if (!isUnchecked && (!slot.isUp() || slot.isAgentEnabled())) {
+            return Readiness.UNUSABLE;
+        }
+        if (isUnchecked && admission == Admission.AFTER_CHECK) {
+            return Readiness.AWAITS_CHECK;
+        }
+        // HAProxy may reject every other weight until a reload.
+        return slot.weight() == 0 && !slot.hasAgent()
+                ? Readiness.AWAITS_SLOT_OR_WEIGHT
+                : Readiness.READY;
+    }
+
+    private void update(Slot slot, DesiredServer instance, boolean waitsForCheck) {
         boolean isRemoval = slot.isInService() && !instance.takesRequests();
-        place(slot, instance, succession).ifPresent((isRemoval ? removals : additions)::add);
-        if (succession == Succession.SKIP_FIRST_CHECK
-                && slot.isAwaitingCheck()
-                && !instance.draining()) {
-            additions.add(SlotChange.markUp(service.key(), slot));
+        SlotChange.serve(service.key(), slot, instance, waitsForCheck)
+                .ifPresent((isRemoval ? removals : additions)::add);
+        if (!slot.isInService() && !waitsForCheck) {
+            admitted.add(slot);
         }
     }
 
-    /** Assigns a slot to an instance, and returns the change that HAProxy needs for that. */
-    private Optional<SlotChange> place(Slot slot, DesiredServer instance, Succession succession) {
-        placed.put(slot.id(), instance);
-        boolean waitsForCheck = admission.waitsForCheck(succession == Succession.OVERLAPPING);
-        return SlotChange.serve(service.key(), slot, instance, waitsForCheck);
+    private void admitIfWaiting(Slot slot) {
+        if (admission == Admission.AFTER_CHECK_UNLESS_ALONE && slot.isAwaitingCheck()) {
+            additions.add(SlotChange.admit(service.key(), slot));
+            admitted.add(slot);
+        }
+    }
+
+    private void vacate(Slot slot) {
+        if (slot.isInService()) {
+            takeOutOfService(slot);
+        } else if (isConnected(slot)) {
+            closeConnectionsIfDue(slot);
+        } else if (isIdle(slot) && !slot.isUnused() && slot.sinceChange() >= LINGER_SECONDS) {
+            cleanups.add(SlotChange.free(service.key(), slot));
+        }
     }
 
     private void takeOutOfService(Slot slot) {
@@ -179,52 +223,22 @@ final class SlotPlanner {
         }
     }
 
-    private void assignIdleSlots(Succession succession) {
-        // Prefer unused slots. Next, prefer the slots that have been idle longest, because their
-        // instances are least likely to return. Break ties in favor of a slot without a failed
-        // check, because a slot keeps the check status of its previous address.
-        idle.sort(
-                Comparator.comparingLong((Slot slot) ->
-                                slot.isUnused() ? Long.MIN_VALUE : -slot.sinceChange())
-                        .thenComparing(Slot::hasFailedCheck));
-        Queue<Slot> free = new ArrayDeque<>(idle);
-        for (DesiredServer instance : desired.values()) {
-            if (existing.containsKey(instance.endpoint())) {
-                continue;
-            }
-            Slot slot = free.poll();
-            if (slot == null) {
-                unplaced.add(instance);
-            } else {
-                place(slot, instance, succession).ifPresent(additions::add);
-            }
-        }
-        free.stream()
-                .filter(slot -> slot.sinceChange() >= LINGER_SECONDS && !slot.isUnused())
-                .forEach(slot -> cleanups.add(SlotChange.free(service.key(), slot)));
+    private boolean isIdle(Slot slot) {
+        return !slot.isInService() && !isConnected(slot) && !slot.expectsLateAgentReply();
     }
 
-    private boolean mustAddBeforeRemoving(Succession succession) {
-        if (succession == Succession.OVERLAPPING || additions.isEmpty()) {
-            return false;
-        }
-        // Two writers must never overlap, and an unplaced instance needs the slot of an old server.
-        return !service.balancing().singleWriter() && unplaced.isEmpty();
+    private boolean isConnected(Slot slot) {
+        return !slot.isUnused() && pool.isConnected().test(slot);
     }
 
     private boolean remainsUsable(Slot slot) {
-        DesiredServer instance = desired.get(slot.endpoint());
-        return isUsable(slot) && instance != null && instance.takesRequests();
+        DesiredServer instance = placed.get(slot.id());
+        return instance != null && instance.takesRequests();
     }
 
-    private boolean willBeChecked(DesiredServer instance) {
-        if (!instance.takesRequests()) {
-            return false;
-        }
-        Slot slot = existing.get(instance.endpoint());
-        return slot == null
-                ? slots.stream().anyMatch(Slot::isUnused)
-                : !slot.isInService() || slot.isAwaitingCheck();
+    private boolean getsZeroWeight(Slot slot) {
+        DesiredServer instance = placed.get(slot.id());
+        return instance != null && instance.weight() == 0 && !instance.draining();
     }
 
     private static boolean isUsable(Slot slot) {

@@ -46,16 +46,7 @@ final class WriterHandover {
     /** Returns the plans without the changes that put a new writer into service. */
     static List<SlotPlan> withoutNewWriters(List<SlotPlan> plans) {
         return plans.stream()
-                .map(plan ->
-                        isPending(plan)
-                                ? new SlotPlan(
-                                        plan.service(),
-                                        plan.removals(),
-                                        List.of(),
-                                        plan.cleanups(),
-                                        plan.placed(),
-                                        plan.unplaced())
-                                : plan)
+                .map(plan -> isPending(plan) ? plan.withoutAdditions() : plan)
                 .toList();
     }
 

@@ -136,7 +136,7 @@ public final class ConfigWriter implements AutoCloseable {
             return Duration.ofNanos(nextWriteAt - now);
         }
         try {
-            if (flush()) {
+            if (update()) {
                 nextWriteAt =
                         now
                                 + Math.clamp(
@@ -152,7 +152,7 @@ public final class ConfigWriter implements AutoCloseable {
     }
 
     /** Brings the files up to date, and returns whether the version or the servers changed. */
-    private synchronized boolean flush() throws IOException {
+    private synchronized boolean update() throws IOException {
         Written before = written;
         Contents contents = wanted;
         if (contents != null) {
@@ -230,8 +230,13 @@ public final class ConfigWriter implements AutoCloseable {
     @Override
     public void close() {
         loop.close();
+        flush();
+    }
+
+    /** Writes the latest contents on the calling thread, and logs a failure. */
+    public void flush() {
         try {
-            flush();
+            update();
         } catch (IOException e) {
             log.warn(
                     "failed to write HAProxy configuration: error=\"{}\"", DurableFiles.explain(e));

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,9 +106,15 @@ public final class HaproxyProbe {
         }
     }
 
+    /**
+     * Queries the worker and the master.
+     *
+     * @param correction applied to the worker's snapshot before it is stored or returned
+     */
     public Observation observe(
             Connection connection,
             ControllerConfig controllerConfig,
+            UnaryOperator<Worker> correction,
             ConfigWriter.Written written,
             Observation.@Nullable Validation validation,
             long now)
@@ -120,7 +127,7 @@ public final class HaproxyProbe {
         worker =
                 connection.session() == null
                         ? null
-                        : Worker.read(connection.session(), controllerConfig);
+                        : correction.apply(Worker.read(connection.session(), controllerConfig));
         if (worker != null) {
             lastSeen = worker;
             version = worker.haproxyVersion();

@@ -1,7 +1,9 @@
 package registry.haproxy.render;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -30,13 +32,13 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * @param directives lines to add to the backend section
  * @param serverOptions options to add to each server, each preceded by a space
  * @param isChecked whether a health check or an agent check can mark a server as down
- * @param checksProtocol whether the check does more than connect, as an HTTP check does
+ * @param startsDown whether the servers must pass a protocol-level check after HAProxy starts
  */
 public record CheckPolicy(
         List<String> directives,
         String serverOptions,
         boolean isChecked,
-        boolean checksProtocol,
+        @JsonProperty("checks_protocol") boolean startsDown,
         Admission admission) {
 
     private static final Duration INTERVAL = Duration.ofMillis(500);
@@ -56,7 +58,7 @@ public record CheckPolicy(
      */
     private static final int RISE = 2;
 
-    private static final Pattern INTER = Pattern.compile(" inter (\\d+)([a-z]*)");
+    private static final Duration HAPROXY_DEFAULT_INTERVAL = Duration.ofSeconds(2);
 
     /**
      * The condition under which a server starts to receive traffic after it is added or leaves
@@ -107,7 +109,7 @@ public record CheckPolicy(
             // but allow at least TIMEOUT.
             Duration interval =
                     Optional.ofNullable(check.timing().interval())
-                            .or(() -> interval(userOptions))
+                            .or(() -> interval("inter", userOptions))
                             .orElse(TIMEOUT);
             timeout = interval.compareTo(TIMEOUT) > 0 ? interval : TIMEOUT;
         }
@@ -125,18 +127,25 @@ public record CheckPolicy(
         }
         return new CheckPolicy(
                 List.copyOf(directives),
-                serverOptions(service, userOptions, admission),
+                serverOptions(service, userOptions),
                 true,
-                isProtocolCheck,
+                isProtocolCheck && !pinsClientsToBackup(service, section),
                 admission);
+    }
+
+    /** Returns whether clients that arrive before the first check would stay on a backup server. */
+    private static boolean pinsClientsToBackup(ServiceConfig service, BackendSection section) {
+        return section.isHttp()
+                && section.hasPersistence()
+                && (section.hasBackupServer() || service.failover().standby() != null)
+                && !service.balancing().singleWriter();
     }
 
     private static boolean usesTls(ServiceConfig service, String userOptions) {
         return service.servers().tls() != null || hasOption(userOptions, "(check-)?ssl");
     }
 
-    private static String serverOptions(
-            ServiceConfig service, String userOptions, Admission admission) {
+    private static String serverOptions(ServiceConfig service, String userOptions) {
         CheckTiming timing = service.check().timing();
         // HAProxy also uses the check interval as the connect timeout. With TLS, use a longer
         // interval to leave time for the handshake.
@@ -147,7 +156,7 @@ public record CheckPolicy(
         }
         Duration effective =
                 Optional.ofNullable(timing.interval())
-                        .or(() -> interval(userOptions))
+                        .or(() -> interval("inter", userOptions))
                         .orElse(interval);
         boolean isSlow = effective.compareTo(MAX_RECOVERY_INTERVAL) > 0;
         // The user's "inter" comes with HAProxy's "fall 3", for which FAST_INTERVAL would mark a
@@ -158,9 +167,8 @@ public record CheckPolicy(
                 && !hasOption(userOptions, "fastinter")) {
             fast = isSlow ? MAX_RECOVERY_INTERVAL : effective;
         }
-        // When HAProxy starts, "downinter" limits the delay before the first check.
-        boolean setsDownInterval =
-                isSlow && admission != Admission.IMMEDIATE && !hasOption(userOptions, "downinter");
+        // "downinter" limits the wait for a check after HAProxy or an instance has restarted.
+        boolean setsDownInterval = isSlow && !hasOption(userOptions, "downinter");
         return " check"
                 + option("inter", timing.interval(), interval, userOptions)
                 + option("fastinter", fast, FAST_INTERVAL, userOptions)
@@ -198,8 +206,18 @@ public record CheckPolicy(
         return options.matches(".* " + regex + "( .*)?");
     }
 
-    private static Optional<Duration> interval(String options) {
-        Matcher inter = INTER.matcher(options);
+    /** Returns the longest time between two checks of a server with these options. */
+    static Duration longestInterval(String options) {
+        Duration regular = interval("inter", options).orElse(HAPROXY_DEFAULT_INTERVAL);
+        return Collections.max(
+                List.of(
+                        regular,
+                        interval("fastinter", options).orElse(regular),
+                        interval("downinter", options).orElse(regular)));
+    }
+
+    private static Optional<Duration> interval(String name, String options) {
+        Matcher inter = Pattern.compile(" " + name + " (\\d+)([a-z]*)").matcher(options);
         Duration last = null;
         while (inter.find()) {
             String unit = inter.group(2).isEmpty() ? "ms" : inter.group(2);

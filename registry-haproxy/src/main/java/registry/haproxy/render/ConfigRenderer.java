@@ -3,6 +3,7 @@ package registry.haproxy.render;
 import java.lang.module.ModuleDescriptor.Version;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -162,6 +163,15 @@ public final class ConfigRenderer {
         return Objects.requireNonNull(checks.get(service.key()));
     }
 
+    /** Returns the longest time between two health checks of a backend's server. */
+    public Duration checkInterval(String backend) {
+        ServiceConfig service = services.get(backend);
+        return CheckPolicy.longestInterval(
+                service == null
+                        ? ""
+                        : inheritedOptions.getOrDefault(backend, "") + options(service));
+    }
+
     public boolean usesBalanceFirst(ServiceConfig service) {
         return section(service).last("balance").orElse("").equals("balance first");
     }
@@ -226,7 +236,10 @@ public final class ConfigRenderer {
         // By default, consistent hashing uses the server ID as the key, and that ID differs between
         // HAProxy instances. On HAProxy 3.0 and later, use the address and port instead, so that
         // all HAProxy instances choose the same server.
-        boolean hasKey = section.has("hash-type consistent") && isAtLeast("3.0");
+        boolean hasKey =
+                section.has("hash-type consistent")
+                        && isAtLeast("3.0")
+                        && !CheckPolicy.hasOption(userOptions, "hash-key");
         // Mark a server as down at its first connection error, so that failover to a backup server
         // does not wait for the check to fail.
         boolean observes =
@@ -244,9 +257,7 @@ public final class ConfigRenderer {
      * session persistence has none, because HAProxy sends sticky clients even to a backup server.
      */
     private boolean hasReserve(ServiceConfig service) {
-        return !service.balancing().split().isEmpty()
-                && !section(service).has("cookie")
-                && !section(service).has("stick");
+        return !service.balancing().split().isEmpty() && !section(service).hasPersistence();
     }
 
     private String text() {

@@ -1,6 +1,5 @@
 package registry.haproxy.render;
 
-import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ControllerConfig.CheckType;
@@ -11,18 +10,20 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 final class ServerLine {
     private ServerLine() {}
 
-    /**
-     * Returns a {@code server} line without the options that all servers of the backend share. A
-     * slot without an instance is a disabled placeholder.
-     */
-    static String of(int number, @Nullable DesiredServer instance) {
-        String server = "server srv" + number + " ";
-        if (instance == null) {
-            return server + Endpoint.UNUSED + " id " + number + " disabled";
-        }
+    /** Returns the {@code server} line of a free slot, without the shared options. */
+    static String placeholder(int number, int weight) {
+        return of(number, Endpoint.UNUSED, weight) + " disabled";
+    }
+
+    /** Returns a {@code server} line without the options that all servers of the backend share. */
+    static String of(int number, DesiredServer instance) {
         // A server line has no drain option, but a server with weight 0 also gets no new requests.
         int weight = instance.draining() ? 0 : instance.weight();
-        return server + instance.endpoint() + " id " + number + " weight " + weight;
+        return of(number, instance.endpoint(), weight);
+    }
+
+    private static String of(int number, Endpoint endpoint, int weight) {
+        return "server srv" + number + " " + endpoint + " id " + number + " weight " + weight;
     }
 
     /** Returns the TLS options and the {@code server_options}, each preceded by a space. */

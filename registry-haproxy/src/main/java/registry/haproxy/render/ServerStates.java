@@ -6,6 +6,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.render.Structure.Backend;
 import registry.haproxy.runtime.Slot;
 
 /**
@@ -60,48 +61,49 @@ public final class ServerStates {
                             backend,
                             (number, instance) -> {
                                 Slot slot = slots.get(instance.endpoint());
-                                // Do not restore the down state of a server that has no health
-                                // check, because the
-                                // server would never come back up.
-                                if (slot == null
-                                        ? startsDown
-                                        : slot.isUp() || backend.check().isChecked()) {
-                                    appendLine(
-                                            out,
-                                            key,
-                                            number,
-                                            instance,
-                                            slot,
-                                            structure.forbidsWarnings());
+                                boolean isSaved =
+                                        slot == null
+                                                ? startsDown
+                                                : needsLine(slot, backend.check());
+                                if (isSaved || isIdleDespiteAgent(backend, instance)) {
+                                    appendLine(out, structure, backend, number, instance, slot);
                                 }
                             });
                 });
         return out.toString();
     }
 
+    /** A server without a line is up until one check fails. */
+    private static boolean needsLine(Slot slot, CheckPolicy check) {
+        if (!slot.isUp()) {
+            // A server that has no check would never come back up.
+            return check.isChecked();
+        }
+        // HAProxy treats a server that is loaded as up as if it had passed its checks.
+        return slot.checkStatus() != Slot.CHECK_PENDING || slot.isWarmingUp() || slot.hasAgent();
+    }
+
     /**
      * Returns the state file for a start. Earlier check results may be arbitrarily old by then, so
-     * every server with a protocol-level check starts as down.
+     * none are saved. See {@link CheckPolicy#startsDown}.
      */
     public static String forStart(Structure structure, SlotLayout layout) {
         var out = new StringBuilder(HEADER);
-        structure
-                .backends()
-                .forEach((key, backend) -> {
-                    if (backend.check().checksProtocol()) {
-                        layout.forEach(
-                                backend,
-                                (number, instance) ->
-                                        appendLine(
-                                                out,
-                                                key,
-                                                number,
-                                                instance,
-                                                null,
-                                                structure.forbidsWarnings()));
-                    }
-                });
+        for (Backend backend : structure.backends().values()) {
+            layout.forEach(
+                    backend,
+                    (number, instance) -> {
+                        if (backend.check().startsDown() || isIdleDespiteAgent(backend, instance)) {
+                            appendLine(out, structure, backend, number, instance, null);
+                        }
+                    });
+        }
         return out.toString();
+    }
+
+    /** The {@code server} line of such an instance cannot keep requests away from it. */
+    private static boolean isIdleDespiteAgent(Backend backend, DesiredServer instance) {
+        return backend.hasAgentWeight() && !instance.takesRequests();
     }
 
     /**
@@ -111,33 +113,39 @@ public final class ServerStates {
      */
     private static void appendLine(
             StringBuilder out,
-            String backend,
+            Structure structure,
+            Backend backend,
             int number,
             DesiredServer instance,
-            @Nullable Slot slot,
-            boolean forbidsWarnings) {
+            @Nullable Slot slot) {
         int admin = instance.draining() ? Slot.FORCED_DRAIN : 0;
         int weight = instance.draining() ? 0 : instance.weight();
-        int configuredWeight = weight;
-        if (slot != null && slot.isAgentEnabled() && !instance.draining()) {
-            admin = slot.admin() & (Slot.FORCED_MAINTENANCE | Slot.FORCED_DRAIN);
-            weight = slot.weight();
-            configuredWeight = ConfigRenderer.AGENT_WEIGHT;
+        int configuredWeight = backend.hasAgentWeight() ? ConfigRenderer.AGENT_WEIGHT : weight;
+        int agent = slot == null ? 0 : slot.savedAgentState();
+        if (isIdleDespiteAgent(backend, instance)) {
+            agent = Slot.AGENT_CONFIGURED;
+        } else if (backend.hasAgentWeight()) {
+            weight = configuredWeight;
+            if (slot != null && slot.isAgentEnabled()) {
+                admin = slot.admin() & (Slot.FORCED_MAINTENANCE | Slot.FORCED_DRAIN);
+                weight = slot.weight();
+            }
         }
         int state = slot == null ? 0 : slot.operational();
-        if (forbidsWarnings) {
+        if (structure.forbidsWarnings()) {
             // HAProxy logs a warning for any saved state other than running or maintenance, and
             // zero-warning makes that warning fatal. A server that is down is therefore saved in
             // the maintenance state. The reconciler later puts it back into service in the same
-            // way as a new server.
+            // way as a new server, provided that its agent check is disabled.
             admin = state == 0 ? Slot.FORCED_MAINTENANCE : 0;
+            agent = state == 0 ? Slot.AGENT_CONFIGURED : agent;
             state = RUNNING;
         }
         // HAProxy ignores all check results of a server whose saved check status is 0.
-        int checkStatus = Math.max(1, slot == null ? 0 : slot.checkStatus());
+        int checkStatus = Math.max(Slot.UNCHECKED, slot == null ? 0 : slot.checkStatus());
         Object[] fields = {
             slot == null ? 0 : slot.backendId(),
-            backend,
+            backend.service().key(),
             number,
             "srv" + number,
             instance.endpoint().addressText(),
@@ -155,7 +163,7 @@ public final class ServerStates {
             // from the server's state.
             "0 0",
             CHECK_CONFIGURED_AND_ENABLED,
-            slot == null ? 0 : slot.savedAgentState(),
+            agent,
             "0 1 -",
             instance.endpoint().port()
         };

@@ -1,6 +1,5 @@
 package registry.haproxy.render;
 
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
@@ -51,16 +50,17 @@ public record SlotLayout(Map<String, Map<Integer, DesiredServer>> backends) {
         return Math.min(count, Structure.MAX_SLOTS);
     }
 
-    /** Returns {@code placed} with the other instances added in the lowest free slots. */
-    public static Map<Integer, DesiredServer> fill(
-            Map<Integer, DesiredServer> placed, List<DesiredServer> others) {
-        Map<Integer, DesiredServer> all = new TreeMap<>(placed);
-        int number = 1;
-        for (DesiredServer instance : others) {
-            while (all.putIfAbsent(number, instance) != null) {
-                number++;
-            }
-        }
-        return all;
+    /**
+     * Returns the weight of a backend's free slots, which is the most common one among its
+     * instances. With a static load-balancing algorithm, any other weight needs a reload.
+     */
+    int placeholderWeight(String backend) {
+        Map<Integer, Integer> counts = new TreeMap<>();
+        of(backend).values().forEach(instance -> counts.merge(instance.weight(), 1, Integer::sum));
+        counts.remove(0);
+        return counts.entrySet().stream()
+                .max(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .orElse(1);
     }
 }

@@ -51,7 +51,12 @@ public record Structure(
             String options,
             CheckPolicy check,
             boolean reusesSlots,
-            boolean closesWhenDown) {}
+            boolean closesWhenDown) {
+        /** Returns whether the options replace each server's weight for an {@code agent-check}. */
+        boolean hasAgentWeight() {
+            return options.startsWith(" weight " + ConfigRenderer.AGENT_WEIGHT);
+        }
+    }
 
     /** Returns the placeholder for {@link #VERSION}, {@link #STATE_FILE} or a backend's slots. */
     static String placeholder(String name) {
@@ -105,9 +110,14 @@ public record Structure(
             } else {
                 Backend backend = Objects.requireNonNull(backends.get(parts[i]));
                 Map<Integer, DesiredServer> instances = layout.of(parts[i]);
+                int weight = layout.placeholderWeight(parts[i]);
                 for (int number = 1; number <= backend.slots(); number++) {
-                    out.append("    ").append(ServerLine.of(number, instances.get(number)));
-                    out.append(backend.options()).append('\n');
+                    DesiredServer instance = instances.get(number);
+                    String line =
+                            instance == null
+                                    ? ServerLine.placeholder(number, weight)
+                                    : ServerLine.of(number, instance);
+                    out.append("    ").append(line).append(backend.options()).append('\n');
                 }
             }
         }

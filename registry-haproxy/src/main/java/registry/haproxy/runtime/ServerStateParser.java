@@ -88,6 +88,7 @@ final class ServerStateParser {
                 number("srv_uweight"),
                 /* sinceChange= */ number("srv_time_since_last_change"),
                 number("srv_check_status"),
+                /* isBeingChecked= */ (number("srv_check_state") & Slot.IN_PROGRESS) != 0,
                 number("srv_agent_state"));
     }
 

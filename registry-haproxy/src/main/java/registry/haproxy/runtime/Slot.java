@@ -20,6 +20,7 @@ import registry.haproxy.catalog.ServerWeights.Health;
  * @param operational the {@code srv_op_state} value; 0 means down
  * @param sinceChange the seconds since the last state change
  * @param checkStatus the result of the last health check, which does not change during maintenance
+ * @param isBeingChecked whether a health check is in progress
  * @param agent the {@code srv_agent_state} bit mask of the server's {@code agent-check}
  */
 public record Slot(
@@ -32,8 +33,18 @@ public record Slot(
         int weight,
         long sinceChange,
         int checkStatus,
+        boolean isBeingChecked,
         int agent) {
     public static final String RESERVE_NAME = "srv0";
+
+    /** The check status of a server that HAProxy has never checked ({@code HCHK_STATUS_INI}). */
+    public static final int UNCHECKED = 1;
+
+    /**
+     * The check status that the controller substitutes for HAProxy's while the first checks of an
+     * instance are outstanding.
+     */
+    public static final int CHECK_PENDING = -1;
 
     // These are bits of srv_admin_state. CMAINT (4) is ignored, because it stays set on a server
     // that was configured as "disabled".
@@ -41,12 +52,12 @@ public record Slot(
     public static final int FORCED_DRAIN = 0x08;
     private static final int RESOLUTION_MAINTENANCE = 0x20;
     private static final int DRAIN = FORCED_DRAIN | 0x10;
-    // These are bits of srv_agent_state.
-    private static final int AGENT_CONFIGURED = 0x02;
+    // These are bits of srv_agent_state. The first has the same meaning in srv_check_state.
+    static final int IN_PROGRESS = 0x01;
+    public static final int AGENT_CONFIGURED = 0x02;
     private static final int AGENT_ENABLED = 0x04;
-    // These check statuses mean that the check has passed or has not run yet. They are UNKNOWN,
-    // INI, L4OK, L6OK, L7OKD and PROCOK in HAProxy's enum healthcheck_status.
-    private static final Set<Integer> NOT_FAILED = Set.of(0, 1, 6, 9, 15, 20);
+    // These are L4OK, L6OK, L7OKD and PROCOK in HAProxy's enum healthcheck_status.
+    private static final Set<Integer> PASSED = Set.of(6, 9, 15, 20);
     // This is the srv_op_state value SRV_ST_STARTING.
     private static final int STARTING = 1;
     private static final Pattern SLOT_NAME = Pattern.compile("srv[0-9]{1,5}");
@@ -67,17 +78,38 @@ public record Slot(
         return isAwaitingCheck() ? Health.PENDING : Health.FAILED;
     }
 
-    /**
-     * Returns whether the last check failed. That check may have run against the slot's previous
-     * address.
-     */
+    public Slot withCheckStatus(int status) {
+        return new Slot(
+                backendId,
+                id,
+                name,
+                endpoint,
+                admin,
+                operational,
+                weight,
+                sinceChange,
+                status,
+                isBeingChecked,
+                agent);
+    }
+
     public boolean hasFailedCheck() {
-        return !NOT_FAILED.contains(checkStatus);
+        return checkStatus > UNCHECKED && !hasPassedCheck();
+    }
+
+    public boolean hasPassedCheck() {
+        return PASSED.contains(checkStatus);
     }
 
     /** Returns whether the server is down only because it has not passed enough checks yet. */
     public boolean isAwaitingCheck() {
-        return isInService() && !isUp() && !hasFailedCheck() && !hasAgent();
+        if (!isInService() || isUp()) {
+            return false;
+        }
+        // After the first checks, a passing server that is down has been stopped by its agent.
+        return isAgentEnabled()
+                ? checkStatus == CHECK_PENDING && (admin & (FORCED_MAINTENANCE | DRAIN)) == 0
+                : !hasFailedCheck();
     }
 
     /** Returns whether the server is in its {@code slowstart} period. */
@@ -119,13 +151,21 @@ public record Slot(
         return (admin & (FORCED_MAINTENANCE | RESOLUTION_MAINTENANCE)) == 0 || isAgentEnabled();
     }
 
-    boolean hasAgent() {
+    public boolean hasAgent() {
         return (agent & AGENT_CONFIGURED) != 0;
     }
 
     /** Returns whether an agent check controls the server's weight and state. */
     public boolean isAgentEnabled() {
         return hasAgent() && (agent & AGENT_ENABLED) != 0;
+    }
+
+    /**
+     * Returns whether the agent of an instance that is out of service has yet to reply. HAProxy
+     * would apply that reply to the slot's next instance.
+     */
+    public boolean expectsLateAgentReply() {
+        return !isInService() && !isUnused() && (agent & IN_PROGRESS) != 0;
     }
 
     public boolean isDraining() {

@@ -19,6 +19,8 @@ import registry.haproxy.config.LogSanitizer;
  */
 public record SlotChange(String description, List<Command> commands) {
     private static final Pattern EMPTY_REPLY = Pattern.compile("");
+    private static final Pattern EMPTY_OR_STATIC_WEIGHTS =
+            Pattern.compile("(Backend is using a static LB algorithm.*)?");
 
     public record Command(String text, Pattern success) {}
 
@@ -41,9 +43,10 @@ public record SlotChange(String description, List<Command> commands) {
      * finish.
      */
     public static SlotChange disable(String backend, Slot slot) {
-        return new SlotChange(
-                describe("disabled server", server(backend, slot), slot.endpoint()),
-                state(backend, slot, "maint"));
+        String server = server(backend, slot);
+        List<Command> commands = new ArrayList<>(stopAgent(server, slot));
+        commands.add(set(server, "state maint"));
+        return new SlotChange(describe("disabled server", server, slot.endpoint()), commands);
     }
 
     /**
@@ -51,7 +54,7 @@ public record SlotChange(String description, List<Command> commands) {
      * if the slot already matches.
      *
      * <p>If the server has an HAProxy {@code agent-check}, that check controls the server's weight.
-     * It also controls the server's state, except while the instance is draining.
+     * It also controls the server's state, except while the instance is draining or has weight 0.
      *
      * @param waitsForCheck whether a server that enters service stays down until its health check
      *     passes
@@ -63,20 +66,27 @@ public record SlotChange(String description, List<Command> commands) {
         if (!slot.endpoint().equals(desired.endpoint())) {
             commands.add(address(server, desired.endpoint()));
         }
+        boolean drains = slot.hasAgent() ? !desired.takesRequests() : desired.draining();
+        boolean agentControlled = slot.hasAgent() && !drains;
+        boolean changesState =
+                !slot.isInService()
+                        || slot.isAgentEnabled() != agentControlled
+                        || (!agentControlled && slot.isDraining() != drains);
         // The weight is irrelevant while the server drains, and a static load-balancing algorithm
         // may reject the change.
-        if (slot.weight() != desired.weight() && !desired.draining() && !slot.hasAgent()) {
-            commands.add(set(server, "weight " + desired.weight()));
+        if (slot.weight() != desired.weight() && !drains && !slot.hasAgent()) {
+            commands.addAll(weight(server, slot, desired.weight(), changesState));
         }
-        // A server that was only draining has kept running its checks.
-        if (waitsForCheck && !slot.isInService()) {
-            commands.addAll(enterDown(server));
-        }
-        boolean agentControlled = slot.hasAgent() && !desired.draining();
-        if (!slot.isInService()
-                || slot.isAgentEnabled() != agentControlled
-                || (!agentControlled && slot.isDraining() != desired.draining())) {
-            commands.addAll(state(backend, slot, desired.draining() ? "drain" : "ready"));
+        if (changesState) {
+            commands.addAll(
+                    agentControlled
+                            ? restartAgent(server, slot, waitsForCheck)
+                            : stopAgent(server, slot));
+            // A server that was only draining has kept running its checks.
+            if (waitsForCheck && !slot.isInService()) {
+                commands.addAll(enterDown(server));
+            }
+            commands.add(set(server, drains ? "state drain" : "state ready"));
         }
         if (commands.isEmpty()) {
             return Optional.empty();
@@ -97,12 +107,16 @@ public record SlotChange(String description, List<Command> commands) {
                 List.of(set(server, "health down")));
     }
 
-    /** Returns a change that lets a server receive traffic before its first check has passed. */
-    public static SlotChange markUp(String backend, Slot slot) {
+    /**
+     * Returns a change that lets a server receive traffic before its first check has passed. A
+     * server that leaves maintenance is up until one check fails, unless its agent has reported it
+     * down. {@code health up} would override the agent, and last for {@code fall} checks.
+     */
+    public static SlotChange admit(String backend, Slot slot) {
         String server = server(backend, slot);
         return new SlotChange(
                 describe("marked server as up", server, slot.endpoint()),
-                List.of(set(server, "health up")));
+                List.of(set(server, "state maint"), set(server, "state ready")));
     }
 
     /**
@@ -146,15 +160,41 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns the commands that set the server's administrative state. If the server has an {@code
-     * agent-check}, that check would override the state. The commands therefore disable the check
-     * for {@code drain} and {@code maint}, and enable it for {@code ready}.
+     * Returns the commands that set a weight. A static load-balancing algorithm accepts only 0 and
+     * the weight in the configuration file. A server that is about to get traffic then starts with
+     * the latter, and the next pass reports the rejection.
      */
-    private static List<Command> state(String backend, Slot slot, String state) {
-        String server = server(backend, slot);
-        String agent = (state.equals("ready") ? "enable" : "disable") + " agent " + server;
-        Command set = set(server, "state " + state);
-        return slot.hasAgent() ? List.of(new Command(agent, EMPTY_REPLY), set) : List.of(set);
+    private static List<Command> weight(String server, Slot slot, int weight, boolean isEntering) {
+        Command exact = set(server, "weight " + weight);
+        if (!isEntering) {
+            return List.of(exact);
+        }
+        var attempt = new Command(exact.text(), EMPTY_OR_STATIC_WEIGHTS);
+        return slot.weight() == 0 ? List.of(set(server, "weight 100%"), attempt) : List.of(attempt);
+    }
+
+    /** Returns the commands that keep an {@code agent-check} from overriding a server's state. */
+    private static List<Command> stopAgent(String server, Slot slot) {
+        return slot.hasAgent()
+                ? List.of(new Command("disable agent " + server, EMPTY_REPLY))
+                : List.of();
+    }
+
+    /**
+     * Returns the commands that enable an {@code agent-check} and discard its earlier reports. An
+     * agent that reports only a weight would never undo {@code down}, and vice versa.
+     */
+    private static List<Command> restartAgent(String server, Slot slot, boolean waitsForCheck) {
+        List<Command> commands = new ArrayList<>();
+        commands.add(set(server, "weight 100%"));
+        commands.add(new Command("enable agent " + server, EMPTY_REPLY));
+        commands.add(set(server, "agent up"));
+        // Outside maintenance, "agent up" also overrides the health check.
+        boolean mustWait = waitsForCheck && slot.checkStatus() == Slot.CHECK_PENDING;
+        if (slot.isInService() && !slot.isUp() && (slot.hasFailedCheck() || mustWait)) {
+            commands.add(set(server, "health down"));
+        }
+        return commands;
     }
 
     /**

@@ -4,11 +4,13 @@ import java.io.IOException;
 import java.lang.module.ModuleDescriptor.Version;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import registry.haproxy.config.ControllerConfig;
@@ -57,24 +59,18 @@ public record Worker(
         String info = session.send("show info");
         long version = readVersion(session);
         Map<String, List<Slot>> all = Slot.parseAll(session.send("show servers state"));
-        Map<String, List<Slot>> servers = new HashMap<>();
         Set<Slot> connected = new HashSet<>();
-        for (var backend : all.entrySet()) {
-            List<Slot> managed = backend.getValue().stream().filter(Slot::isManaged).toList();
+        for (List<Slot> slots : all.values()) {
             List<Slot> leaving =
-                    managed.stream()
+                    slots.stream()
                             .filter(slot -> !slot.isInService() && !slot.isUnused())
+                            .filter(Slot::isManaged)
                             .toList();
             if (!leaving.isEmpty()) {
                 Set<String> names = Statistics.connected(session, leaving.getFirst().backendId());
                 leaving.stream()
                         .filter(slot -> names.contains(slot.name()))
                         .forEach(connected::add);
-            }
-            if (!managed.isEmpty()) {
-                servers.put(
-                        backend.getKey(),
-                        managed.stream().filter(slot -> !slot.isReserve()).toList());
             }
         }
         Map<String, Map<String, String>> routes = new HashMap<>();
@@ -92,10 +88,45 @@ public record Worker(
                 version,
                 HaproxyVersion.parse(info),
                 all,
-                servers,
+                regularSlots(all),
                 connected,
                 routes,
                 isSyncing);
+    }
+
+    private static Map<String, List<Slot>> regularSlots(Map<String, List<Slot>> all) {
+        Map<String, List<Slot>> regular = new HashMap<>();
+        all.forEach((backend, servers) -> {
+            List<Slot> slots =
+                    servers.stream().filter(slot -> slot.isManaged() && !slot.isReserve()).toList();
+            if (!slots.isEmpty()) {
+                regular.put(backend, slots);
+            }
+        });
+        return regular;
+    }
+
+    /**
+     * Returns a copy in which each regular or reserve slot is replaced.
+     *
+     * @param replacement receives the name of the backend and the slot. It must not change a slot
+     *     that is out of service.
+     */
+    public Worker withSlots(BiFunction<String, Slot, Slot> replacement) {
+        Map<String, List<Slot>> all = new LinkedHashMap<>(allServers);
+        all.replaceAll((backend, slots) ->
+                slots.stream()
+                        .map(slot -> slot.isManaged() ? replacement.apply(backend, slot) : slot)
+                        .toList());
+        return new Worker(
+                pid,
+                version,
+                haproxyVersion,
+                all,
+                regularSlots(all),
+                connected,
+                routes,
+                isSyncingTables);
     }
 
     /** Returns the version of a worker's configuration, or 0 if it has none. */

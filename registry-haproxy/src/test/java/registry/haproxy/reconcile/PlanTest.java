@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -48,12 +49,14 @@ class PlanTest {
     private final Map<String, List<DesiredServer>> desired =
             new HashMap<>(Map.of("web", List.of(), "db", List.of()));
     private final Map<String, List<Slot>> servers = new HashMap<>();
+    private final SlotHistory history = new SlotHistory();
     private ConfigRenderer renderer = EDITS.getFirst();
     private ReloadState state = new ReloadState(Path.of("/haproxy.cfg"), null, 0);
     private Contents queued;
     private Contents onDisk;
     private Validation validation;
     private Worker previous;
+    private List<Integer> kept = List.of();
     private long pid;
     private long loaded;
     private int failed;
@@ -86,9 +89,17 @@ class PlanTest {
             Plan plan = pass(true);
             String context = "pass %d with seed %d".formatted(pass, SEED);
             if (state.onDisk() != null) {
+                // Old servers stay while none of their successors has a slot.
+                List<Integer> expected =
+                        Stream.concat(
+                                        desired.get("web").stream()
+                                                .map(each -> each.endpoint().port()),
+                                        kept.stream())
+                                .toList();
                 assertThat(plan.files().layout().of("web").values())
                         .as(context)
-                        .containsExactlyInAnyOrderElementsOf(desired.get("web"));
+                        .extracting(each -> each.endpoint().port())
+                        .containsExactlyInAnyOrderElementsOf(expected);
             }
             List<Integer> writers = ports("db");
             assertThat(writers)
@@ -126,7 +137,11 @@ class PlanTest {
         var seen = new Observation(null, null, true, false, null, written, null);
 
         Plan plan =
-                new Planner(new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED), seen, state)
+                new Planner(
+                                new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED),
+                                seen,
+                                state,
+                                history)
                         .plan(views, true, now);
 
         assertThat(plan.problems())
@@ -190,6 +205,9 @@ class PlanTest {
                                 Set.of(),
                                 Map.of(),
                                 isFaulty && random.nextBoolean());
+        if (worker != null) {
+            worker = history.observe(worker, renderer::checkInterval, now);
+        }
         var written =
                 onDisk == null
                         ? new ConfigWriter.Written(0, null, null)
@@ -208,11 +226,17 @@ class PlanTest {
                 renderer.config().services().stream()
                         .map(service -> view(service, true, desired.get(service.key())))
                         .toList();
-        var plan = new Planner(renderer, seen, state).plan(views, true, now);
+        var plan = new Planner(renderer, seen, state, history).plan(views, true, now);
         state = plan.reload();
         previous = worker;
         queued = plan.files();
         plan.changes().forEach(this::apply);
+        boolean lacksSuccessor =
+                !desired.get("web").isEmpty()
+                        && ports("web").stream()
+                                .map(PlanTest::instance)
+                                .noneMatch(desired.get("web")::contains);
+        kept = lacksSuccessor ? ports("web") : List.of();
         for (SlotPlan handover : plan.safeHandovers()) {
             if (handover.removals().isEmpty()) {
                 handover.additions().forEach(this::apply);
@@ -275,6 +299,7 @@ class PlanTest {
                 1,
                 9,
                 0,
+                false,
                 0);
     }
 

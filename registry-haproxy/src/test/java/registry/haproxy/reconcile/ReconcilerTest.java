@@ -138,7 +138,7 @@ class ReconcilerTest {
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER
-                        + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0\n3 a 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n4 b 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 3 srv3 10.0.0.3 2 4 1 9 80 0 0\n");
+                        + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0 6\n3 a 2 srv2 127.0.0.1 0 5 1 9 1 0 0 6\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0 6\n4 b 2 srv2 127.0.0.1 0 5 1 9 1 0 0 6\n4 b 3 srv3 10.0.0.3 2 4 1 9 80 0 0 6\n");
         setInstances("a", 1);
         setInstances("b", 2, 3);
         reconcile();
@@ -159,7 +159,7 @@ class ReconcilerTest {
     void doesNotEnableSlotWhenAddressChangeFails() {
         haproxy.reply(
                 "show servers state",
-                RecordingRuntimeApi.HEADER + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0\n");
+                RecordingRuntimeApi.HEADER + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0 6\n");
         haproxy.reply(
                 "set server a/srv1 addr 10.0.0.1 port 80",
                 "IP changed from '127.0.0.1' to '10.0.0.1', port changed from '1' to '34463' by 'stats socket command'");
@@ -173,7 +173,7 @@ class ReconcilerTest {
 
     @Test
     void checkThatFailsDuringAReloadIsPassedToTheNewWorker() {
-        String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0\n";
+        String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0 6\n";
         long version =
                 new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
                         .structure(Map.of("a", 1, "b", 8))
@@ -195,7 +195,7 @@ class ReconcilerTest {
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER
-                        + "3 a 1 srv1 10.0.0.9 2 4 1 9 80 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n5 c 1 srv1 10.0.0.8 2 4 1 9 80 0 0\n");
+                        + "3 a 1 srv1 10.0.0.9 2 4 1 9 80 0 0 6\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0 6\n5 c 1 srv1 10.0.0.8 2 4 1 9 80 0 0 6\n");
         setInstances("a", 9);
         setInstances("b", 7);
         reconcile();
@@ -209,7 +209,7 @@ class ReconcilerTest {
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER
-                        + "3 a 7 legacy 10.0.0.9 2 0 1 9 80 0 0\n9 other 1 srv1 10.0.0.7 2 0 1 9 80 0 0\n");
+                        + "3 a 7 legacy 10.0.0.9 2 0 1 9 80 0 0\n9 other 1 srv1 10.0.0.7 2 0 1 9 80 0 0 6\n");
         setInstances("a");
         setInstances("b");
         reconcile();
@@ -307,7 +307,7 @@ class ReconcilerTest {
                             + number / 256
                             + "."
                             + number % 256
-                            + " 2 4 1 9 80 0 0\n");
+                            + " 2 4 1 9 80 0 0 6\n");
         }
         haproxy.reply("show servers state", servers.toString());
         haproxy.reply("show stat 3 4 -1", "# pxname,svname,scur");

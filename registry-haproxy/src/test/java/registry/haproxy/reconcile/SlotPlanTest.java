@@ -40,7 +40,7 @@ class SlotPlanTest {
     }
 
     private static Slot unused(int number) {
-        return new Slot(3, number, "srv" + number, Endpoint.UNUSED, 5, 0, 1, 100, 0, 0);
+        return new Slot(3, number, "srv" + number, Endpoint.UNUSED, 5, 0, 1, 100, 0, false, 0);
     }
 
     /**
@@ -48,11 +48,12 @@ class SlotPlanTest {
      * bit set on a server that was configured as "disabled", even after the server is enabled.
      */
     private static Slot ready(int number, int lastOctet) {
-        return new Slot(3, number, "srv" + number, endpoint(lastOctet), 4, 2, 1, 100, 0, 0);
+        return new Slot(3, number, "srv" + number, endpoint(lastOctet), 4, 2, 1, 100, 0, false, 0);
     }
 
     private static Slot maintenance(int number, int lastOctet, long since) {
-        return new Slot(3, number, "srv" + number, endpoint(lastOctet), 5, 0, 1, since, 0, 0);
+        return new Slot(
+                3, number, "srv" + number, endpoint(lastOctet), 5, 0, 1, since, 0, false, 0);
     }
 
     private static SlotPlan plan(
@@ -62,8 +63,15 @@ class SlotPlanTest {
                 Admission.IMMEDIATE,
                 instances,
                 Set.of(endpoint(200)),
-                slots,
-                slot -> Set.of(connected).contains(slot.name()));
+                new SlotPlan.Pool(
+                        slots,
+                        slot -> Set.of(connected).contains(slot.name()),
+                        new SlotHistory(),
+                        0));
+    }
+
+    private static SlotPlan.Pool pool(Slot... slots) {
+        return new SlotPlan.Pool(List.of(slots), _ -> false, new SlotHistory(), 1);
     }
 
     private static List<SlotChange> changes(SlotPlan plan) {
@@ -136,12 +144,11 @@ class SlotPlanTest {
     }
 
     @Test
-    void reusesLongestIdleSlotFirst() {
-        SlotPlan plan =
-                plan(List.of(instance(9)), List.of(maintenance(1, 1, 0), maintenance(2, 2, 1)));
-        assertThat(commands(plan.additions()))
-                .startsWith("set server web/srv2 addr 10.0.0.9 port 80");
-        assertThat(plan.unplaced()).isEmpty();
+    void waitsForLateAgentReplyBeforeReusingSlot() {
+        var slot = new Slot(3, 1, "srv1", endpoint(1), 5, 0, 100, 9, 0, false, 0x13);
+        SlotPlan plan = plan(List.of(instance(2)), List.of(slot));
+        assertThat(changes(plan)).isEmpty();
+        assertThat(plan.isMakingRoom()).isTrue();
     }
 
     @Test
@@ -149,7 +156,7 @@ class SlotPlanTest {
         DesiredServer draining = new DesiredServer(endpoint(1), 1, true, "n1/w1");
         assertThat(commands(plan(List.of(draining), List.of(ready(1, 1))).removals()))
                 .containsExactly("set server web/srv1 state drain");
-        Slot drained = new Slot(3, 1, "srv1", endpoint(1), 12, 2, 1, 5, 0, 0);
+        Slot drained = new Slot(3, 1, "srv1", endpoint(1), 12, 2, 1, 5, 0, false, 0);
         assertThat(changes(plan(List.of(draining), List.of(drained)))).isEmpty();
         assertThat(commands(plan(List.of(instance(1)), List.of(drained)).additions()))
                 .containsExactly("set server web/srv1 state ready");
@@ -165,7 +172,7 @@ class SlotPlanTest {
 
     @Test
     void disablesManuallyEnabledUnusedSlot() {
-        Slot enabled = new Slot(3, 1, "srv1", Endpoint.UNUSED, 4, 2, 1, 9, 0, 0);
+        Slot enabled = new Slot(3, 1, "srv1", Endpoint.UNUSED, 4, 2, 1, 9, 0, false, 0);
         assertThat(commands(plan(List.of(), List.of(enabled)).removals()))
                 .containsExactly("set server web/srv1 state maint");
     }
@@ -186,24 +193,47 @@ class SlotPlanTest {
         List<DesiredServer> two = List.of(instance(2), instance(3));
         assertThat(commands(plan(two, List.of(ready(1, 1), ready(3, 3), unused(2))).removals()))
                 .containsExactly("set server web/srv1 state maint");
-        // If there are too few free slots, removals come first to make room.
-        assertThat(commands(plan(two, List.of(ready(1, 1), unused(2))).removals()))
-                .containsExactly("set server web/srv1 state maint");
+        SlotPlan crowded = plan(two, List.of(ready(1, 1), unused(2)));
+        assertThat(commands(changes(crowded))).isEqualTo(commands(plan.additions()));
+        assertThat(crowded.isMakingRoom()).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'', true", "on_empty: drop, false", "single_writer: true, false"})
+    void keepsSomeOldServersWhileNoSuccessorHasSlot(String settings, boolean keeps) {
+        SlotPlan plan =
+                SlotPlan.of(
+                        service(settings),
+                        Admission.IMMEDIATE,
+                        List.of(instance(3)),
+                        Set.of(),
+                        pool(ready(1, 1), ready(2, 2)));
+        assertThat(commands(plan.removals())).contains("set server web/srv2 state maint");
+        assertThat(commands(plan.removals()).contains("set server web/srv1 state maint"))
+                .isNotEqualTo(keeps);
+    }
+
+    @Test
+    void doesNotKeepServerWhoseWeightBecomesZero() {
+        List<DesiredServer> instances =
+                List.of(new DesiredServer(endpoint(1), 0, false, "n1/w1"), instance(2));
+        SlotPlan plan =
+                SlotPlan.of(SLOTS, Admission.IMMEDIATE, instances, Set.of(), pool(ready(1, 1)));
+        assertThat(commands(changes(plan))).containsExactly("set server web/srv1 weight 0");
     }
 
     @ParameterizedTest
     @CsvSource({"keep, 0, false", "keep, 17, true", "drop, 0, true"})
     void keepsLastServerUntilItsReplacementHasBeenChecked(
             String onEmpty, int checkStatus, boolean isRemoved) {
-        var replacement = new Slot(3, 2, "srv2", endpoint(2), 4, 0, 1, 1, checkStatus, 0);
+        var replacement = new Slot(3, 2, "srv2", endpoint(2), 4, 0, 1, 1, checkStatus, false, 0);
         SlotPlan plan =
                 SlotPlan.of(
                         service("on_empty: " + onEmpty),
                         Admission.AFTER_CHECK,
                         List.of(instance(2)),
                         Set.of(),
-                        List.of(ready(1, 1), replacement),
-                        _ -> false);
+                        pool(ready(1, 1), replacement));
         assertThat(commands(changes(plan)))
                 .isEqualTo(isRemoved ? List.of("set server web/srv1 state maint") : List.of());
     }
@@ -216,16 +246,20 @@ class SlotPlanTest {
 
     @Test
     void agentCheckControlsServerUnlessDraining() {
-        Slot agentEnabled = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, 0x16);
+        Slot agentEnabled = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, false, 0x16);
         assertThat(changes(plan(List.of(instance(1)), List.of(agentEnabled)))).isEmpty();
         DesiredServer draining = new DesiredServer(endpoint(1), 1, true, "n1/w1");
         assertThat(commands(plan(List.of(draining), List.of(agentEnabled)).removals()))
                 .containsExactly("disable agent web/srv1", "set server web/srv1 state drain");
-        Slot agentDisabled = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, 0x12);
+        Slot agentDisabled = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, false, 0x12);
         assertThat(changes(plan(List.of(draining), List.of(agentDisabled)))).isEmpty();
         assertThat(commands(plan(List.of(instance(1)), List.of(agentDisabled)).additions()))
-                .containsExactly("enable agent web/srv1", "set server web/srv1 state ready");
-        Slot unused = new Slot(3, 1, "srv1", Endpoint.UNUSED, 5, 0, 1, 5, 0, 0x16);
+                .containsExactly(
+                        "set server web/srv1 weight 100%",
+                        "enable agent web/srv1",
+                        "set server web/srv1 agent up",
+                        "set server web/srv1 state ready");
+        Slot unused = new Slot(3, 1, "srv1", Endpoint.UNUSED, 5, 0, 1, 5, 0, false, 0x16);
         assertThat(commands(plan(List.of(), List.of(unused)).removals()))
                 .containsExactly("disable agent web/srv1", "set server web/srv1 state maint");
     }
@@ -258,6 +292,7 @@ class SlotPlanTest {
                                 random.nextInt(3),
                                 random.nextInt(60),
                                 0,
+                                false,
                                 0));
                 if (random.nextInt(4) == 0) {
                     connected.add("srv" + number);
@@ -330,7 +365,7 @@ class SlotPlanTest {
                 assertThat(slot.isUnused() || !connected.contains(slot.name())).as(seed).isTrue();
                 address = new Endpoint(InetAddress.ofLiteral(words[5]), Integer.parseInt(words[7]));
             }
-            case "weight" -> weight = Integer.parseInt(words[5]);
+            case "weight" -> weight = words[5].equals("100%") ? 1 : Integer.parseInt(words[5]);
             default ->
                     admin =
                             (admin & 4)
@@ -350,6 +385,7 @@ class SlotPlanTest {
                 weight,
                 slot.sinceChange(),
                 0,
+                false,
                 0);
     }
 }

@@ -41,16 +41,26 @@ class CheckPolicyTest {
                     """
                     {}             | ''                      | check inter 500ms fastinter 100ms fall 5 rise 2
                     {}             | ssl verify none         | check inter 2000ms fastinter 100ms downinter 1000ms fall 5 rise 2
-                    {}             | inter 3s                | check fastinter 1000ms
+                    {}             | inter 3s                | check fastinter 1000ms downinter 1000ms
                     {path: /}      | inter 10s               | check fastinter 1000ms downinter 1000ms
                     {path: /}      | inter 3s fastinter 2s downinter 9s | check
                     {}             | fall 9                  | check inter 500ms fastinter 100ms rise 2
                     {interval: 1s} | inter 3s fall 3         | check inter 1000ms fastinter 1000ms
-                    {rise: 1}      | inter 3s slowstart 60s  | check fastinter 1000ms rise 2
+                    {rise: 1}      | inter 3s slowstart 60s  | check fastinter 1000ms downinter 1000ms rise 2
                     """)
     void defaultsDoNotOverrideDefaultServer(String check, String defaultServer, String options) {
         assertThat(policy(check, "listen web; default-server " + defaultServer).serverOptions())
                 .isEqualTo(" " + options);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "check, 2",
+        "inter 9s inter 300 agent-inter 1m downinter 1s, 1",
+        "inter 1m fastinter 1s, 60"
+    })
+    void longestIntervalConsidersEveryStateOfServer(String options, int seconds) {
+        assertThat(CheckPolicy.longestInterval(" " + options)).hasSeconds(seconds);
     }
 
     private static CheckPolicy policy(String check, String section) {

@@ -65,7 +65,7 @@ class ConfigRendererTest {
         assertThat(text)
                 .contains(
                         "    set-var proc.cfgver int(5)\n",
-                        "    server srv1 127.0.0.1:1 id 1 disabled check inter 500ms",
+                        "    server srv1 127.0.0.1:1 id 1 weight 3 disabled check inter 500ms",
                         "    server srv2 10.0.0.1:81 id 2 weight 3 check ",
                         "    server srv3 [fd00:0:0:0:0:0:0:1]:82 id 3 weight 0 check ");
     }
@@ -171,6 +171,15 @@ class ConfigRendererTest {
                                 1,
                                 singleInstance("web")))
                 .doesNotContain("hash-key");
+    }
+
+    @Test
+    void keepsHashKeyOfDefaultServer() {
+        ControllerConfig config =
+                config("  web: {backend: [hash-type consistent, default-server hash-key addr]}\n");
+        var renderer = new ConfigRenderer(config, Version.parse("3.0.11"));
+        assertThat(Rendering.render(renderer, 1, singleInstance("web")))
+                .doesNotContain("addr-port");
     }
 
     private static Map<String, List<Optional<DesiredServer>>> singleInstance(String key) {
@@ -308,7 +317,7 @@ class ConfigRendererTest {
                         new ConfigRenderer(config), 1, Map.of("web", List.of(Optional.empty())));
         assertThat(Rendering.validate(config, text)).isNull();
         assertThat(Rendering.validate(config, "\n" + text.replace("disabled", "nothing")))
-                .startsWith("haproxy -c: \"server srv1 127.0.0.1:1 id 1 nothing check")
+                .startsWith("haproxy -c: \"server srv1 127.0.0.1:1 id 1 weight 1 nothing check")
                 .contains("unknown keyword 'nothing'")
                 .doesNotContain(".check");
     }

@@ -25,7 +25,8 @@ public final class Rendering {
             counts.put(key, instances.size());
             Map<Integer, DesiredServer> placed = new TreeMap<>();
             for (int i = 0; i < instances.size(); i++) {
-                placed.put(i + 1, instances.get(i).orElse(null));
+                int number = i + 1;
+                instances.get(i).ifPresent(instance -> placed.put(number, instance));
             }
             layout.put(key, placed);
         });

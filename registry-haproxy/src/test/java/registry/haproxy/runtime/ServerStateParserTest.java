@@ -13,8 +13,9 @@ class ServerStateParserTest {
                 """
                 1
                 # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight \
-                srv_iweight srv_time_since_last_change srv_check_status srv_agent_state srv_port
-                3 web 7 srv7 10.0.0.1 2 8 50 100 31 15 22 8080
+                srv_iweight srv_time_since_last_change srv_check_status srv_agent_state srv_port \
+                srv_check_state
+                3 web 7 srv7 10.0.0.1 2 8 50 100 31 15 22 8080 71
                 """;
 
         Slot slot = Slot.parse(reply).get("web").getFirst();
@@ -28,6 +29,7 @@ class ServerStateParserTest {
                 .returns(50, Slot::weight)
                 .returns(31L, Slot::sinceChange)
                 .returns(15, Slot::checkStatus)
+                .returns(true, Slot::isBeingChecked)
                 .returns(22, Slot::agent);
         assertThat(slot.endpoint().addressText()).isEqualTo("10.0.0.1");
         assertThat(slot.endpoint().port()).isEqualTo(8080);

@@ -44,6 +44,7 @@ class SlotChangeTest {
                         1,
                         9,
                         0,
+                        false,
                         0);
         var haproxy =
                 new RecordingRuntimeApi().reply("set server web/srv1 addr 10.0.0.2 port 80", reply);

@@ -67,7 +67,17 @@ class StatusBoardTest {
 
     private static Slot slot(int number, int lastOctet, int admin, int operational, int check) {
         return new Slot(
-                3, number, "srv" + number, endpoint(lastOctet), admin, operational, 1, 9, check, 0);
+                3,
+                number,
+                "srv" + number,
+                endpoint(lastOctet),
+                admin,
+                operational,
+                1,
+                9,
+                check,
+                false,
+                0);
     }
 
     private ObjectNode report(ControllerConfig config, int instanceCount, List<Slot> slots) {

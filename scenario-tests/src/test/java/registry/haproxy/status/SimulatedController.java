@@ -36,6 +36,7 @@ public final class SimulatedController {
                     1,
                     0,
                     0,
+                    false,
                     0);
 
     private static final ControllerConfig CONFIG =
@@ -98,6 +99,7 @@ public final class SimulatedController {
                                         1,
                                         0,
                                         server.isUp() ? 6 : 8,
+                                        false,
                                         0));
             }
             views.add(

@@ -1,0 +1,78 @@
+package registry.haproxy;
+
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** An HAProxy without the controller, which is the control in comparisons. */
+final class PlainHaproxy implements AutoCloseable {
+    private final Path directory;
+    private final Process master;
+    private int version;
+
+    /** Starts HAProxy with the given sections, which must not include {@code global}. */
+    PlainHaproxy(Path directory, String sections) throws IOException {
+        this.directory = directory;
+        master =
+                new ProcessBuilder(
+                                RealHaproxy.binary(),
+                                "-W",
+                                "-db",
+                                "-S",
+                                masterSocket().toString(),
+                                "-f",
+                                write(sections).toString())
+                        .redirectErrorStream(true)
+                        .redirectOutput(directory.resolve("plain.log").toFile())
+                        .start();
+        awaitLoaded();
+    }
+
+    long pid() {
+        return master.pid();
+    }
+
+    void reload(String sections) throws IOException {
+        write(sections);
+        RealHaproxy.send(masterSocket(), "reload");
+        awaitLoaded();
+    }
+
+    private Path write(String sections) throws IOException {
+        String text =
+                """
+                global
+                    description version %d
+                    maxconn 500
+                    localpeer local
+                    stats socket %s/plain.sock level admin expose-fd listeners
+                %s
+                """
+                        .formatted(
+                                ++version,
+                                directory,
+                                sections.replaceAll("stick-table .*", "$0 peers tables"));
+        if (text.contains("peers tables")) {
+            text += "peers tables\nbind %s/peer.sock\nserver local\n".formatted(directory);
+        }
+        return Files.writeString(directory.resolve("plain.cfg"), text);
+    }
+
+    private void awaitLoaded() {
+        await().until(
+                        () -> RealHaproxy.send(masterSocket(), "@1 show info").orElse(""),
+                        info -> info.contains("description: version " + version + "\n"));
+    }
+
+    private Path masterSocket() {
+        return directory.resolve("plain-master.sock");
+    }
+
+    @Override
+    public void close() {
+        master.descendants().forEach(ProcessHandle::destroyForcibly);
+        master.destroyForcibly();
+    }
+}
