@@ -112,6 +112,7 @@ final class HaproxyController implements AutoCloseable {
                         desired,
                         catalogWatches::clients,
                         reconciler::updateConfig,
+                        probe::reloadRequests,
                         Clock.SYSTEM);
         published.updateConfig(config);
         publishWatch = Thread.ofVirtual().name("published-services").unstarted(published);

@@ -18,6 +18,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -59,14 +60,7 @@ public final class PublishedServices implements Runnable {
             Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?");
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
-    private static final long MIN_POLL_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
-
-    /**
-     * The minimum interval between changes to the set of published services, after a burst of about
-     * 20 changes. The rate is limited because each change causes a reload, and the old worker keeps
-     * running as long as it has connections.
-     */
-    private static final long CHANGE_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
+    private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(500);
 
     /**
      * A service that has the tag of a publish rule.
@@ -82,6 +76,7 @@ public final class PublishedServices implements Runnable {
     private final DesiredState desired;
     private final Clock clock;
     private final QueryCursor cursor;
+    private final PublishLimiter limiter;
     private final Supplier<List<RegistryClient>> agents;
     private final Consumer<ControllerConfig> onChange;
 
@@ -117,7 +112,6 @@ public final class PublishedServices implements Runnable {
     private ControllerConfig lastValidConfig;
 
     private int agentIndex;
-    private long rateLimitDebtUntil;
 
     /**
      * Creates a watch. It initially publishes the services that the previous run saved, so that
@@ -125,16 +119,18 @@ public final class PublishedServices implements Runnable {
      *
      * @param agents the agents to query; the watch switches to the next one after a failure
      * @param onChange receives the configuration with the published services added
+     * @param reloadRequests supplies the number of HAProxy reloads that have been requested so far
      */
     public PublishedServices(
             ControllerConfig baseConfig,
             DesiredState desired,
             Supplier<List<RegistryClient>> agents,
             Consumer<ControllerConfig> onChange,
+            LongSupplier reloadRequests,
             Clock clock) {
         this.clock = clock;
         cursor = new QueryCursor(clock, Duration.ZERO, _ -> Duration.ZERO);
-        rateLimitDebtUntil = clock.nanos();
+        limiter = new PublishLimiter(reloadRequests, clock);
         this.baseConfig = baseConfig;
         this.desired = desired;
         this.agents = agents;
@@ -167,6 +163,7 @@ public final class PublishedServices implements Runnable {
                         DesiredState.of(baseConfig),
                         () -> agents,
                         _ -> {},
+                        () -> 0,
                         Clock.SYSTEM);
         for (int tries = 0; tries < agents.size(); tries++) {
             if (published.poll()) {
@@ -230,8 +227,15 @@ public final class PublishedServices implements Runnable {
             while (true) {
                 awaitPublishRules();
                 poll();
-                long wait = rateLimitDebtUntil - clock.nanos() - 20 * CHANGE_INTERVAL_NANOS;
-                clock.sleep(Duration.ofNanos(Math.max(MIN_POLL_INTERVAL_NANOS, wait)));
+                Duration delay = limiter.delay();
+                if (delay.compareTo(MIN_POLL_INTERVAL) > 0) {
+                    log.warn(
+                            "publishing paused after too many reloads or rejected services: delay={}s",
+                            Math.ceilDiv(delay.toMillis(), 1000));
+                    clock.sleep(delay);
+                } else {
+                    clock.sleep(MIN_POLL_INTERVAL);
+                }
             }
         } catch (InterruptedException e) {
             // The controller is stopping.
@@ -364,9 +368,17 @@ public final class PublishedServices implements Runnable {
             return;
         }
         if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
-            rateLimitDebtUntil =
-                    Math.max(rateLimitDebtUntil, clock.nanos()) + CHANGE_INTERVAL_NANOS;
-            serve(validatedConfig());
+            int rejectedBefore = rejected.size();
+            ControllerConfig next = validatedConfig();
+            if (rejected.size() > rejectedBefore
+                    || next.services().equals(effectiveConfig.services())) {
+                // A service that cannot be published causes no reload, but it does cause
+                // validations.
+                limiter.charge();
+            } else {
+                limiter.chargeReload();
+            }
+            serve(next);
         }
     }
 

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,6 +38,7 @@ public final class HaproxyProbe {
 
     private final HaproxyConfig config;
     private final RuntimeApi api;
+    private final AtomicLong reloadRequests = new AtomicLong();
     private final @Nullable Path masterSocket;
     private final @Nullable MasterCli master;
     private final @Nullable MasterCli masterProbe;
@@ -180,11 +182,17 @@ public final class HaproxyProbe {
 
     /** Requests a reload. The request can be lost, so the caller must look for a new worker. */
     public void reload() {
+        reloadRequests.incrementAndGet();
         try {
             Objects.requireNonNull(masterProbe).reload();
         } catch (IOException e) {
             log.debug("failed to request a reload: error=\"{}\"", e.toString());
         }
+    }
+
+    /** Returns the number of calls to {@link #reload}. Any thread may call this method. */
+    public long reloadRequests() {
+        return reloadRequests.get();
     }
 
     /** Returns why HAProxy failed to load its configuration. */

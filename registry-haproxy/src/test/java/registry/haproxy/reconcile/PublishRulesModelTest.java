@@ -144,7 +144,7 @@ final class PublishRulesModelTest {
         desired = new DesiredState(cache, clock);
         published =
                 new PublishedServices(
-                        config, desired, List::of, next -> served = next, Clock.SYSTEM);
+                        config, desired, List::of, next -> served = next, () -> 0, Clock.SYSTEM);
     }
 
     /** Delivers the responses of two rounds of blocking queries. */

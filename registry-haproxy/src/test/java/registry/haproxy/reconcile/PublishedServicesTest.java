@@ -64,7 +64,12 @@ class PublishedServicesTest {
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
         published =
                 new PublishedServices(
-                        served, desired, () -> agents, config -> served = config, Clock.SYSTEM);
+                        served,
+                        desired,
+                        () -> agents,
+                        config -> served = config,
+                        () -> 0,
+                        Clock.SYSTEM);
     }
 
     private List<String> list(String... names) {
@@ -125,7 +130,12 @@ class PublishedServicesTest {
 
         published =
                 new PublishedServices(
-                        edited, desired, () -> agents, next -> served = next, Clock.SYSTEM);
+                        edited,
+                        desired,
+                        () -> agents,
+                        next -> served = next,
+                        () -> 0,
+                        Clock.SYSTEM);
 
         assertThat(list(Map.of("shop", List.of("x")))).containsExactly("web:x:NAME.org:shop");
     }
