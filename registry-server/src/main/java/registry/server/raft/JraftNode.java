@@ -131,7 +131,10 @@ public final class JraftNode implements AutoCloseable {
                         storage.raftId(),
                         stateMachine.supportedFeatureLevel(),
                         transport,
-                        addresses);
+                        addresses,
+                        request -> filterRequest(request, mayVote, onFatalError),
+                        node::isStalled,
+                        stateAge::refresh);
         this.services = new JraftServices(storage, connections);
         storage.initialVoters().forEach(voter -> initialVoters.add(new PeerId(voter, NO_PORT)));
         connections.connectOnly(Set.copyOf(storage.initialVoters()));
@@ -150,14 +153,6 @@ public final class JraftNode implements AutoCloseable {
                         listener);
         storage.hardState().onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
         storage.hardState().onElection(listener::electionStarted);
-        connections.filterRequests(request -> {
-            if (request instanceof TimeoutNowRequest transfer) {
-                transferTerm = transfer.getTerm() + 1;
-            }
-            return (request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest)
-                    ? mayVote.getAsBoolean() && !leadsAlone()
-                    : haltOnConflict(request, onFatalError);
-        });
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
         RaftTimers.register(
@@ -167,8 +162,6 @@ public final class JraftNode implements AutoCloseable {
             throw new IOException(
                     "failed to start Raft; see the preceding log messages for the cause");
         }
-        connections.onLeaderMessage(stateAge::refresh);
-        connections.rejectRequestsWhile(node::isStalled);
         services.connections().setRaftRunning(true);
         log.debug(
                 "Raft started: raft_id={} state={} term={} last_log_index={}",
@@ -181,6 +174,17 @@ public final class JraftNode implements AutoCloseable {
                 && initialVoters.getFirst().equals(self)) {
             Thread.ofVirtual().name("first-election").start(this::startFirstElection);
         }
+    }
+
+    /** Records a leadership transfer, and returns whether a request may be sent or handled. */
+    private boolean filterRequest(
+            Message request, BooleanSupplier mayVote, BiConsumer<String, Throwable> onFatalError) {
+        if (request instanceof TimeoutNowRequest transfer) {
+            transferTerm = transfer.getTerm() + 1;
+        }
+        return (request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest)
+                ? mayVote.getAsBoolean() && !leadsAlone()
+                : haltOnConflict(request, onFatalError);
     }
 
     /**

@@ -103,9 +103,9 @@ final class RaftConnections implements AutoCloseable {
      */
     private final CompletableFuture<Void> started = new CompletableFuture<>();
 
-    private volatile Runnable onLeaderMessage = () -> {};
-    private volatile BooleanSupplier isRaftBlocked = () -> false;
-    private volatile Predicate<Message> filter = _ -> true;
+    private final Predicate<Message> filter;
+    private final BooleanSupplier isRaftBlocked;
+    private final Runnable onLeaderMessage;
 
     /**
      * The threads that run response callbacks and handle requests other than AppendEntries. They
@@ -128,15 +128,33 @@ final class RaftConnections implements AutoCloseable {
                     new LinkedBlockingQueue<>(),
                     Thread.ofPlatform().daemon().name("raft-append").factory());
 
+    /**
+     * Registers the Raft protocol on the transport. Incoming requests reach the callbacks only
+     * while {@linkplain #setRaftRunning JRaft is running}.
+     *
+     * @param filter the test that requests must pass to be sent or handled. It may run while JRaft
+     *     holds its node lock. For outgoing entries and snapshots, it runs under a replicator's
+     *     lock instead. It must not take the node lock then, because JRaft takes the two in the
+     *     opposite order.
+     * @param isRaftBlocked whether to reject incoming requests, which prevents a buildup of waiting
+     *     threads
+     * @param onLeaderMessage called for each incoming AppendEntries request; must not block
+     */
     RaftConnections(
             String raftId,
             int featureLevel,
             Transport transport,
-            Function<String, @Nullable InetSocketAddress> addresses) {
+            Function<String, @Nullable InetSocketAddress> addresses,
+            Predicate<Message> filter,
+            BooleanSupplier isRaftBlocked,
+            Runnable onLeaderMessage) {
         this.self = raftId;
         this.featureLevel = featureLevel;
         this.transport = transport;
         this.addresses = addresses;
+        this.filter = filter;
+        this.isRaftBlocked = isRaftBlocked;
+        this.onLeaderMessage = onLeaderMessage;
         this.outgoing = protocol(new OutgoingHandler());
         RaftRpcServerFactory.addRaftRequestProcessors(server, workers, workers);
         server.registerProcessor(new EntriesProcessor(entryWorker));
@@ -180,29 +198,6 @@ final class RaftConnections implements AutoCloseable {
                 peer.close();
             }
         });
-    }
-
-    /** Sets the listener for incoming AppendEntries requests. The listener must not block. */
-    void onLeaderMessage(Runnable listener) {
-        onLeaderMessage = listener;
-    }
-
-    /**
-     * Sets the condition under which incoming requests are rejected. Rejecting them prevents a
-     * buildup of waiting threads while JRaft is blocked.
-     */
-    void rejectRequestsWhile(BooleanSupplier isBlocked) {
-        isRaftBlocked = isBlocked;
-    }
-
-    /**
-     * Sets the test that requests must pass to be sent or handled. The test may run while JRaft
-     * holds its node lock. For outgoing entries and snapshots, it runs under a replicator's lock
-     * instead. It must not take the node lock then, because JRaft takes the two in the opposite
-     * order.
-     */
-    void filterRequests(Predicate<Message> test) {
-        filter = test;
     }
 
     /**
@@ -432,7 +427,7 @@ final class RaftConnections implements AutoCloseable {
                 request.connection().close(e);
                 return;
             }
-            if (message instanceof AppendEntriesRequest) {
+            if (raftRunning && message instanceof AppendEntriesRequest) {
                 onLeaderMessage.run();
             }
             RpcProcessor<?> processor = processors.get(message.getClass().getName());

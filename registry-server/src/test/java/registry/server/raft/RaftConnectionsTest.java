@@ -66,10 +66,15 @@ class RaftConnectionsTest {
     void connect() throws IOException {
         peer.serve(unresponsiveProtocol("peer"));
         address = peer.listen(new InetSocketAddress("127.0.0.1", 0));
-        connections = new RaftConnections("me", 1, local, this::address);
+        connections = connectionsOf("me", local);
         localAddress = local.listen(LOOPBACK);
         connections.connectOnly(Set.of("peer"));
         await().until(() -> connections.isConnected("peer"));
+    }
+
+    private RaftConnections connectionsOf(String raftId, Transport transport) {
+        return new RaftConnections(
+                raftId, 1, transport, this::address, _ -> true, () -> false, () -> {});
     }
 
     private @Nullable InetSocketAddress address(String id) {
@@ -164,13 +169,13 @@ class RaftConnectionsTest {
     void tracksLeavingPeerUntilItReconnects() {
         try (var other = new Transport(() -> "c1", null);
                 var restarted = new Transport(() -> "c1", null)) {
-            var otherConnections = new RaftConnections("other", 1, other, this::address);
+            var otherConnections = connectionsOf("other", other);
             otherConnections.connectOnly(Set.of("me"));
             await().until(() -> otherConnections.isConnected("me"));
             otherConnections.announceLeave();
             await().until(() -> connections.leaving().equals(Set.of("other")));
             otherConnections.close();
-            var next = new RaftConnections("other", 1, restarted, this::address);
+            var next = connectionsOf("other", restarted);
             next.connectOnly(Set.of("me"));
             await().until(() -> connections.leaving().isEmpty());
             next.close();
