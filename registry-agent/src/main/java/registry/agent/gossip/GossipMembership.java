@@ -177,9 +177,15 @@ public final class GossipMembership implements Membership {
                         State.STARTING,
                         Clock.SYSTEM.now().toEpochMilli());
         memberFileWriter = new MemberFileWriter(id, table, seeds, config.keyring(), Clock.SYSTEM);
-        sockets = new GossipSockets(config.keyring());
-        dialer = new JoinDialer(seeds, sockets);
         connectivity = new ConnectivityCheck(initialRecord, table, config.keyring());
+        sockets =
+                new GossipSockets(
+                        config.keyring(),
+                        request ->
+                                request.indirect()
+                                        ? connectivity.probeMember(request.expected().nodeId())
+                                        : respondToProbe(request.expected()));
+        dialer = new JoinDialer(seeds, sockets);
         keyrings = new KeyringManager(config.keyring(), config.nodeName());
         joinTargets = new JoinTargets(initialRecord.datacenter(), table);
         int retryMax = options.hasRetryJoin() ? options.retryMax() : 0;
@@ -195,10 +201,6 @@ public final class GossipMembership implements Membership {
                         new Random(),
                         GossipEventLoop.now());
         protocol = new GossipEventLoop(config, membership, this::handleAction);
-        sockets.onIdentityProbe(request ->
-                request.indirect()
-                        ? connectivity.probeMember(request.expected().nodeId())
-                        : respondToProbe(request.expected()));
         resources.push(notifier);
         resources.push(seedFinder);
         for (AutoJoinPoller entry : autoJoin) {

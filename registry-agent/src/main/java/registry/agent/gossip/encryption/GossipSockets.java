@@ -20,7 +20,6 @@ import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
 import registry.common.harness.DropList;
-import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.LogRateLimiter;
 import registry.common.limit.MemoryBudget;
@@ -41,6 +40,7 @@ public final class GossipSockets extends DefaultSocketFactory {
     private static final Duration KEY_REMOVAL_GRACE_PERIOD = Duration.ofMillis(300);
 
     private final Keyring keyring;
+    final IdentityProbe.Responder probeResponder;
     final Duration handshakeTimeout;
     final Set<GossipSocket> encrypted = ConcurrentHashMap.newKeySet();
 
@@ -66,21 +66,16 @@ public final class GossipSockets extends DefaultSocketFactory {
 
     private final LogRateLimiter rejectionLogLimiter = new LogRateLimiter(Duration.ofSeconds(30));
 
-    volatile IdentityProbe.Responder probeResponder = _ -> ProbeResult.NOT_FOUND;
-
-    public GossipSockets(Keyring keyring) {
-        this(keyring, HANDSHAKE_TIMEOUT);
+    public GossipSockets(Keyring keyring, IdentityProbe.Responder probeResponder) {
+        this(keyring, probeResponder, HANDSHAKE_TIMEOUT);
     }
 
-    GossipSockets(Keyring keyring, Duration handshakeTimeout) {
+    GossipSockets(
+            Keyring keyring, IdentityProbe.Responder probeResponder, Duration handshakeTimeout) {
         this.keyring = keyring;
+        this.probeResponder = probeResponder;
         this.handshakeTimeout = handshakeTimeout;
         keyring.onRemoval(this::closeConnectionsUsing);
-    }
-
-    /** Sets the handler of incoming {@linkplain IdentityProbe identity probes}. */
-    public void onIdentityProbe(IdentityProbe.Responder responder) {
-        probeResponder = responder;
     }
 
     public Keyring keyring() {

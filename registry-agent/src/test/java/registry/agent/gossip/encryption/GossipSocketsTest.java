@@ -33,6 +33,7 @@ import registry.common.encryption.GossipKey;
 import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
+import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.net.IpNetwork;
 
 class GossipSocketsTest {
@@ -82,7 +83,7 @@ class GossipSocketsTest {
         }
 
         Host(Keyring ring, Duration handshakeTimeout) throws IOException {
-            sockets = new GossipSockets(ring, handshakeTimeout);
+            sockets = new GossipSockets(ring, _ -> ProbeResult.NOT_FOUND, handshakeTimeout);
             serverSocket = sockets.createServerSocket("test");
             serverSocket.bind(new InetSocketAddress(LOOPBACK, 0));
             opened.push(serverSocket);
@@ -138,7 +139,8 @@ class GossipSocketsTest {
     void rejectsPeerOutsideAllowedNetworks() throws Exception {
         var closed = new Host(keyring(KEY_ONE, IpNetwork.parse("10.0.0.0/8")));
         var open = new Host(keyring(KEY_ONE, IpNetwork.parse("127.0.0.0/8")));
-        GossipSockets sockets = new GossipSockets(keyring(KEY_ONE), HANDSHAKE_TIMEOUT);
+        GossipSockets sockets =
+                new GossipSockets(keyring(KEY_ONE), _ -> ProbeResult.NOT_FOUND, HANDSHAKE_TIMEOUT);
         assertThatThrownBy(() -> sockets.probe(closed.address(), 10_000))
                 .isInstanceOf(IOException.class);
         sockets.probe(open.address(), 10_000);
@@ -150,7 +152,7 @@ class GossipSocketsTest {
     @Test
     void transfersAnySizeInBothDirectionsWithSharedKey() throws Exception {
         var host = new Host(keyring(KEY_ONE));
-        Socket client = dial(new GossipSockets(keyring(KEY_ONE)), host);
+        Socket client = dial(socketsWith(keyring(KEY_ONE)), host);
         Socket accepted = host.next();
         assertThat(accepted).isNotNull();
         assertThat(accepted.getInputStream().readNBytes(CONNECTION_HEADER.length))
@@ -168,7 +170,7 @@ class GossipSocketsTest {
     @Test
     void passesBytesUnchangedWithoutEncryption() throws Exception {
         var host = new Host(Keyring.off());
-        Socket client = dial(new GossipSockets(Keyring.off()), host);
+        Socket client = dial(socketsWith(Keyring.off()), host);
         Socket accepted = host.next();
         assertThat(accepted).isNotNull();
         assertThat(accepted.getInputStream().readNBytes(CONNECTION_HEADER.length))
@@ -179,8 +181,8 @@ class GossipSocketsTest {
     @Test
     void rejectsWrongKeyPlaintextAndForgedHandshake() throws Exception {
         var host = new Host(keyring(KEY_ONE));
-        Socket wrong = dial(new GossipSockets(keyring(KEY_TWO)), host);
-        Socket plain = dial(new GossipSockets(Keyring.off()), host);
+        Socket wrong = dial(socketsWith(keyring(KEY_TWO)), host);
+        Socket plain = dial(socketsWith(Keyring.off()), host);
         // The forger knows the key's ID, which is visible on the wire, but not the key.
         Socket forger = new Socket(LOOPBACK, host.serverSocket.getLocalPort());
         opened.push(forger);
@@ -191,7 +193,7 @@ class GossipSocketsTest {
         for (Socket client : List.of(wrong, plain, forger)) {
             assertThat(isClosedByPeer(client)).isTrue();
         }
-        dial(new GossipSockets(keyring(KEY_ONE)), host);
+        dial(socketsWith(keyring(KEY_ONE)), host);
         assertThat(host.next()).isNotNull();
         assertThat(host.admitted).isEmpty();
     }
@@ -221,7 +223,7 @@ class GossipSocketsTest {
     @Test
     void plaintextMemberRejectsEncryptingPeer() throws Exception {
         var host = new Host(Keyring.off());
-        assertThat(isClosedByPeer(dial(new GossipSockets(keyring(KEY_ONE)), host))).isTrue();
+        assertThat(isClosedByPeer(dial(socketsWith(keyring(KEY_ONE)), host))).isTrue();
         assertThat(host.admitted).isEmpty();
     }
 
@@ -229,16 +231,15 @@ class GossipSocketsTest {
     void probeReportsReasonForRejection() throws Exception {
         var encrypted = new Host(keyring(KEY_ONE));
         var plain = new Host(Keyring.off());
-        new GossipSockets(keyring(KEY_ONE)).probe(encrypted.address(), 9_000);
-        new GossipSockets(Keyring.off()).probe(plain.address(), 9_000);
-        assertThatThrownBy(
-                        () -> new GossipSockets(keyring(KEY_TWO)).probe(encrypted.address(), 9_000))
+        socketsWith(keyring(KEY_ONE)).probe(encrypted.address(), 9_000);
+        socketsWith(Keyring.off()).probe(plain.address(), 9_000);
+        assertThatThrownBy(() -> socketsWith(keyring(KEY_TWO)).probe(encrypted.address(), 9_000))
                 .isInstanceOf(HandshakeRejectedException.class)
                 .hasMessageStartingWith("No installed keys could decrypt the message");
-        assertThatThrownBy(() -> new GossipSockets(Keyring.off()).probe(encrypted.address(), 9_000))
+        assertThatThrownBy(() -> socketsWith(Keyring.off()).probe(encrypted.address(), 9_000))
                 .hasMessage(
                         "the peer requires encryption, but this node does not use a gossip key (encrypt)");
-        assertThatThrownBy(() -> new GossipSockets(keyring(KEY_ONE)).probe(plain.address(), 9_000))
+        assertThatThrownBy(() -> socketsWith(keyring(KEY_ONE)).probe(plain.address(), 9_000))
                 .hasMessage("this node has a gossip key (encrypt), but the peer has none");
         assertThat(encrypted.admitted).isEmpty();
         assertThat(plain.admitted).isEmpty();
@@ -262,7 +263,7 @@ class GossipSocketsTest {
     private byte[] recordDialTo(Host host) throws Exception {
         var recorded = new ByteArrayOutputStream();
         try (var tap = new ServerSocket(0, 1, LOOPBACK)) {
-            Socket member = new GossipSockets(keyring(KEY_ONE)).createSocket("test");
+            Socket member = socketsWith(keyring(KEY_ONE)).createSocket("test");
             opened.push(member);
             Thread.startVirtualThread(() -> {
                 try {
@@ -313,7 +314,7 @@ class GossipSocketsTest {
             silentClients.getFirst().getOutputStream().write("bela".getBytes(US_ASCII));
             silentClients.getLast().getOutputStream().write("RGS1".getBytes(US_ASCII));
             long startNanos = System.nanoTime();
-            dial(new GossipSockets(ring), host);
+            dial(socketsWith(ring), host);
             assertThat(host.next()).isNotNull();
             assertThat(System.nanoTime() - startNanos).isLessThan(WAKEUP_TIMEOUT.toNanos());
 
@@ -356,7 +357,10 @@ class GossipSocketsTest {
     void connectTimesOutWhenPeerIsFrozen() throws Exception {
         try (var frozen = new ServerSocket(0, 5, LOOPBACK)) {
             Socket socket =
-                    new GossipSockets(keyring(KEY_ONE), SHORT_HANDSHAKE_TIMEOUT)
+                    new GossipSockets(
+                                    keyring(KEY_ONE),
+                                    _ -> ProbeResult.NOT_FOUND,
+                                    SHORT_HANDSHAKE_TIMEOUT)
                             .createSocket("test");
             opened.push(socket);
             assertThatThrownBy(() -> socket.connect(frozen.getLocalSocketAddress(), 2_000))
@@ -372,7 +376,7 @@ class GossipSocketsTest {
     void closesConnectionWhenPeerDoesNotRead() throws Exception {
         for (Keyring ring : List.of(keyring(KEY_ONE), Keyring.off())) {
             var host = new Host(ring);
-            Socket socket = dial(new GossipSockets(ring), host);
+            Socket socket = dial(socketsWith(ring), host);
             assertThat(host.next()).isNotNull();
             byte[] payload = new byte[60_000];
             long startNanos = System.nanoTime();
@@ -394,10 +398,10 @@ class GossipSocketsTest {
         Keyring ring = keyring(KEY_ONE);
         ring.install(KEY_TWO);
         var host = new Host(ring);
-        Socket old = dial(new GossipSockets(keyring(KEY_ONE)), host);
+        Socket old = dial(socketsWith(keyring(KEY_ONE)), host);
         assertThat(host.next()).isNotNull();
         ring.use(KEY_TWO);
-        Socket fresh = dial(new GossipSockets(keyring(KEY_TWO)), host);
+        Socket fresh = dial(socketsWith(keyring(KEY_TWO)), host);
         Socket accepted = host.next();
         assertThat(accepted).isNotNull();
         accepted.getInputStream().readNBytes(CONNECTION_HEADER.length);
@@ -449,8 +453,12 @@ class GossipSocketsTest {
                 // The host is expected to close the connection.
             }
         }
-        dial(new GossipSockets(keyring(KEY_ONE)), host);
+        dial(socketsWith(keyring(KEY_ONE)), host);
         assertThat(host.next()).as("seed %d", seed).isNotNull();
         awaitWakeUp().untilAsserted(() -> assertThat(host.admitted).as("seed %d", seed).isEmpty());
+    }
+
+    private static GossipSockets socketsWith(Keyring ring) {
+        return new GossipSockets(ring, _ -> ProbeResult.NOT_FOUND);
     }
 }

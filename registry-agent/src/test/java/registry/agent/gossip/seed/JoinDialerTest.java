@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.protocol.Seed;
 import registry.common.encryption.Keyring;
+import registry.common.identity.MembershipView.ProbeResult;
 
 class JoinDialerTest {
     private static final String NAME = "servers.test";
@@ -31,7 +32,7 @@ class JoinDialerTest {
                 };
         return new JoinDialer(
                 new RetryJoin(resolver, List.of(), List.of(), port, null, _ -> false),
-                new GossipSockets(Keyring.off()));
+                new GossipSockets(Keyring.off(), _ -> ProbeResult.NOT_FOUND));
     }
 
     @Test

@@ -29,6 +29,7 @@ import registry.agent.gossip.protocol.MembershipProtocol;
 import registry.agent.gossip.protocol.ProtocolAction;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.common.identity.FailureTimeouts;
+import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.identity.MembershipView.State;
 
 /** Tests that an event loop with a long backlog still proves to its neighbor that it is alive. */
@@ -75,7 +76,10 @@ class GossipOverloadTest {
         }
         channel =
                 new GossipChannel(
-                        busyConfig, busy.process(), new GossipSockets(busyConfig.keyring()), loop);
+                        busyConfig,
+                        busy.process(),
+                        new GossipSockets(busyConfig.keyring(), _ -> ProbeResult.NOT_FOUND),
+                        loop);
         channel.connect(GossipChannel.CLUSTER);
         await().until(() -> processed.get() > 3);
         received.clear();

@@ -34,6 +34,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.gossip.TestNode;
 import registry.agent.gossip.encryption.GossipSockets;
+import registry.common.identity.MembershipView.ProbeResult;
 
 @SuppressWarnings("NonAtomicVolatileUpdate") // The test only compares the count with zero.
 class GossipTcpTest {
@@ -200,7 +201,7 @@ class GossipTcpTest {
                         return received.complete(message.getSrc());
                     }
                 };
-        var sockets = new GossipSockets(config.keyring());
+        var sockets = new GossipSockets(config.keyring(), _ -> ProbeResult.NOT_FOUND);
         return new GossipChannel(config, UUID.randomUUID(), sockets, upperProtocol)
                 .connect("registry");
     }
