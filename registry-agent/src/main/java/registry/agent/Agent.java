@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
@@ -29,6 +30,7 @@ import registry.agent.dns.DnsServer;
 import registry.agent.gossip.ConnectivityCheck;
 import registry.agent.http.HttpApi;
 import registry.agent.http.local.AgentControl;
+import registry.agent.http.route.AclCache;
 import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
 import registry.agent.metrics.ClusterGauges;
@@ -178,6 +180,7 @@ public final class Agent implements AgentControl, AutoCloseable {
             cluster = new ClusterComponents(config, storage, tls, metrics, shutdown, closer);
             ServerClient servers = cluster.servers(metrics);
             snapshots = createSnapshotScheduler();
+            var acls = closer.register(new AclCache(servers, storage.tokens, config, Clock.SYSTEM));
             local =
                     closer.register(
                             new LocalState(
@@ -186,13 +189,12 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     storage.localStore,
                                     new NodeClient(servers, storage.tokens, config.node().name()),
                                     this::serviceToken,
+                                    acls::allows,
+                                    this::announceRejections,
+                                    this::announceNodeIndex,
                                     Clock.SYSTEM,
                                     Clock.SYSTEM,
                                     new Random()));
-            local.onRejections(reason ->
-                    cluster.members.announce(MembershipView.REJECTED_SERVICE_PREFIX, reason));
-            local.onNodeIndex(
-                    index -> cluster.members.set(MembershipView.NODE_INDEX, Long.toString(index)));
             readiness =
                     new ReadinessLog(
                             config.node().name(),
@@ -203,7 +205,14 @@ public final class Agent implements AgentControl, AutoCloseable {
             cluster.onServersChecked(readiness::update);
             http =
                     closer.register(
-                            new HttpApi(config, servers, local, cluster.membership, this, metrics));
+                            new HttpApi(
+                                    config,
+                                    servers,
+                                    acls,
+                                    local,
+                                    cluster.membership,
+                                    this,
+                                    metrics));
             certificates = new CertificateExpiryReporter(tls, http);
             dns = closer.register(new DnsServer(config, servers, this::dnsToken, metrics));
             watches =
@@ -354,6 +363,14 @@ public final class Agent implements AgentControl, AutoCloseable {
     @Override
     public void close() {
         closer.close();
+    }
+
+    private void announceRejections(Map<String, String> reasons) {
+        cluster.members.announce(MembershipView.REJECTED_SERVICE_PREFIX, reasons);
+    }
+
+    private void announceNodeIndex(long index) {
+        cluster.members.set(MembershipView.NODE_INDEX, Long.toString(index));
     }
 
     private String dnsToken() {

@@ -90,6 +90,7 @@ class BackgroundWorkTest {
                     "ServerClient",
                     "ThrottledBody",
                     // Checks and watches
+                    "AclCache",
                     "AgentCache",
                     "CheckScheduler",
                     "LockCommand",
@@ -122,7 +123,6 @@ class BackgroundWorkTest {
                     "ForwardingHandler",
                     "HealthWatch",
                     "HeapMonitor",
-                    "HttpApi",
                     "LockCommand",
                     "Metrics",
                     "WatchLoop",
@@ -157,6 +157,7 @@ class BackgroundWorkTest {
                     "ConsulMigration",
                     "DatabaseRecovery",
                     "DnsServer",
+                    "HttpApi",
                     "HttpCheck",
                     "HttpWatchHandler",
                     "LocalStateWatcher",

@@ -36,7 +36,6 @@ import registry.common.limit.MemoryBudget;
 import registry.common.limit.WriteQuotas;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.task.Cancellation;
-import registry.common.task.Clock;
 import registry.common.tls.TlsFiles;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
@@ -82,12 +81,12 @@ public final class HttpApi implements AutoCloseable {
     public HttpApi(
             AgentConfig config,
             ServerClient serverClient,
+            AclCache tokens,
             LocalState local,
             Membership membership,
             AgentControl control,
             Metrics metrics) {
-        tokens = new AclCache(serverClient, control.tokens(), config, virtualThreads, Clock.SYSTEM);
-        local.restrictAliases(tokens::allows);
+        this.tokens = tokens;
         current = new AtomicReference<>(config);
         var table = RouteTable.builder();
         ClusterRoutes.addTo(table, serverClient, config, membership);
@@ -139,7 +138,8 @@ public final class HttpApi implements AutoCloseable {
     }
 
     /**
-     * Starts listening on all configured addresses. Port 0 selects a free port.
+     * Starts listening on all configured addresses. Port 0 selects a free port. Also starts the
+     * {@link AclCache}, which the caller must close.
      *
      * @throws IOException if an address is in use or cannot be bound
      */

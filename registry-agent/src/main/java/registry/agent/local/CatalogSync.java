@@ -86,6 +86,8 @@ final class CatalogSync implements AutoCloseable {
 
     private final LocalTables localTables;
     private final CatalogClient client;
+    private final Consumer<Map<String, String>> rejectionListener;
+    private final LongConsumer nodeIndexListener;
     private final RandomGenerator random;
     private final Loop loop;
     private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
@@ -97,8 +99,6 @@ final class CatalogSync implements AutoCloseable {
     private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
 
     private volatile boolean closed;
-    private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
-    private volatile LongConsumer nodeIndexListener = _ -> {};
     private volatile SyncListener syncListener = new SyncListener() {};
 
     /**
@@ -145,9 +145,16 @@ final class CatalogSync implements AutoCloseable {
     private boolean paused;
 
     CatalogSync(
-            LocalTables localTables, CatalogClient client, Clock clock, RandomGenerator random) {
+            LocalTables localTables,
+            CatalogClient client,
+            Consumer<Map<String, String>> rejectionListener,
+            LongConsumer nodeIndexListener,
+            Clock clock,
+            RandomGenerator random) {
         this.localTables = localTables;
         this.client = client;
+        this.rejectionListener = rejectionListener;
+        this.nodeIndexListener = nodeIndexListener;
         this.random = random;
         this.order = new PushOrder(localTables, copy, inFlight);
         this.fullSync = new FullSyncSchedule(clock, random);
@@ -157,14 +164,6 @@ final class CatalogSync implements AutoCloseable {
     /** Starts pushing local changes. The catalog is not read until {@link #start}. */
     void startPushes() {
         loop.start();
-    }
-
-    void onRejections(Consumer<Map<String, String>> listener) {
-        rejectionListener = listener;
-    }
-
-    void onNodeIndex(LongConsumer listener) {
-        nodeIndexListener = listener;
     }
 
     void setListener(SyncListener listener) {

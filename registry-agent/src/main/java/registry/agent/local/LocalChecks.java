@@ -66,7 +66,7 @@ final class LocalChecks implements AutoCloseable {
     private final CatalogSync catalogSync;
     private final Clock clock;
     private final RandomGenerator random;
-    private volatile AliasPermissions aliasPermissions = (secret, permission, onResolved) -> true;
+    private final AliasPermissions aliasPermissions;
     private volatile boolean discardOutput;
     private volatile boolean closed;
 
@@ -79,6 +79,7 @@ final class LocalChecks implements AutoCloseable {
             CheckScheduler scheduler,
             ServerClient servers,
             CatalogSync catalogSync,
+            AliasPermissions aliasPermissions,
             Clock clock,
             RandomGenerator random) {
         this.node = node;
@@ -89,13 +90,10 @@ final class LocalChecks implements AutoCloseable {
         this.scheduler = scheduler;
         this.servers = servers;
         this.catalogSync = catalogSync;
+        this.aliasPermissions = aliasPermissions;
         this.clock = clock;
         this.random = random;
         this.discardOutput = config.discardOutput();
-    }
-
-    void restrictAliases(AliasPermissions permissions) {
-        aliasPermissions = permissions;
     }
 
     void discardOutput(boolean discard) {

@@ -97,6 +97,13 @@ public final class LocalState implements AutoCloseable {
      * @param node this node, as returned by {@link AgentConfig#catalogNode}
      * @param serviceToken returns the ACL token for services that define none, or an empty string
      *     to use the agent's token
+     * @param aliasPermissions the ACL lookup for alias checks that were registered through the API.
+     *     Such an alias shows the output of the aliased check only if its token may read that
+     *     check.
+     * @param onRejections receives the registrations that the servers currently reject, as a map
+     *     from lowercase service ID to reason. The empty key stands for the node itself.
+     * @param onNodeIndex receives the {@code ModifyIndex} of this agent's catalog node after each
+     *     read, or 0 if the node is absent, is not writable or has another agent's ID
      * @param clock the clock for check results, TTLs and deregistration periods
      * @param syncClock the clock for anti-entropy. It must run tasks on threads of its own, because
      *     a registration blocks until they have pushed it.
@@ -107,6 +114,9 @@ public final class LocalState implements AutoCloseable {
             LocalStore store,
             ServerClient serverClient,
             Function<Source, String> serviceToken,
+            AliasPermissions aliasPermissions,
+            Consumer<Map<String, String>> onRejections,
+            LongConsumer onNodeIndex,
             Clock clock,
             Clock syncClock,
             RandomGenerator random) {
@@ -126,7 +136,8 @@ public final class LocalState implements AutoCloseable {
         var catalog =
                 new CatalogClient(
                         serverClient, localTables::node, CatalogClient.Runner.on(syncClock));
-        this.catalogSync = new CatalogSync(localTables, catalog, syncClock, random);
+        this.catalogSync =
+                new CatalogSync(localTables, catalog, onRejections, onNodeIndex, syncClock, random);
         this.localChecks =
                 new LocalChecks(
                         config.node().name(),
@@ -137,28 +148,12 @@ public final class LocalState implements AutoCloseable {
                         scheduler,
                         serverClient,
                         catalogSync,
+                        aliasPermissions,
                         clock,
                         random);
 
         this.loader = new DefinitionLoader(config.checks(), localTables, store, localChecks, clock);
         this.reaper = new CriticalServiceReaper(localTables, clock, this::deregisterIfDue);
-    }
-
-    /**
-     * Sets the listener for registrations that the servers reject. The listener receives a map from
-     * lowercase service ID to the current rejection reason. The empty key stands for the node
-     * itself.
-     */
-    public void onRejections(Consumer<Map<String, String>> listener) {
-        catalogSync.onRejections(listener);
-    }
-
-    /**
-     * Sets the listener that receives the {@code ModifyIndex} of this agent's catalog node after
-     * each read. It receives 0 if the node is absent, is not writable or has another agent's ID.
-     */
-    public void onNodeIndex(LongConsumer listener) {
-        catalogSync.onNodeIndex(listener);
     }
 
     /** Sets the observer of anti-entropy. Call this before {@link #startSync}. */
@@ -172,15 +167,6 @@ public final class LocalState implements AutoCloseable {
      */
     public Optional<String> nameProblem() {
         return catalogSync.nameProblem();
-    }
-
-    /**
-     * Enforces ACLs on alias checks that were registered through the API. Such an alias shows the
-     * output of the aliased check only if the alias's token may read that check. Call this method
-     * before {@link #load}.
-     */
-    public void restrictAliases(AliasPermissions permissions) {
-        localChecks.restrictAliases(permissions);
     }
 
     /**

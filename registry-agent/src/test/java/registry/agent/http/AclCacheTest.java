@@ -7,8 +7,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -32,8 +30,7 @@ class AclCacheTest {
 
     private final VirtualClock clock = new VirtualClock();
 
-    @AutoClose("shutdownNow")
-    private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
+    @AutoClose private AclCache cache;
 
     @TempDir private Path dataDir;
     private AgentTokens tokens;
@@ -41,7 +38,7 @@ class AclCacheTest {
     /** The servers deny the anonymous token if it has an unreadable policy. */
     @Test
     void enablesAclsWhenServersDenyAnonymousToken() throws IOException {
-        AclCache cache =
+        cache =
                 newCache(
                         "{}",
                         _ -> {
@@ -62,7 +59,7 @@ class AclCacheTest {
         String expiry = clock.now().plusSeconds(60).toString();
         byte[] token = Json.write(new ResolvedToken("a", rules, DefaultPolicy.DENY, expiry));
         var calls = new AtomicInteger();
-        AclCache cache =
+        cache =
                 newCache(
                         "{\"acl\": {\"enabled\": true}}",
                         _ -> {
@@ -84,6 +81,6 @@ class AclCacheTest {
     private AclCache newCache(String json, ServerClient servers) throws IOException {
         AgentConfig config = TestConfigs.load(json, false);
         tokens = new AgentTokens(dataDir, config.acl().tokens());
-        return new AclCache(servers, tokens, config, executor, clock);
+        return new AclCache(servers, tokens, config, clock);
     }
 }

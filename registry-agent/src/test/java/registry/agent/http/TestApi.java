@@ -17,6 +17,7 @@ import java.util.function.Consumer;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
 import registry.agent.http.local.AgentControl;
+import registry.agent.http.route.AclCache;
 import registry.agent.local.LocalState;
 import registry.agent.local.LocalStore;
 import registry.agent.metrics.Metrics;
@@ -38,6 +39,7 @@ final class TestApi implements AutoCloseable {
     final FakeMembers members = new FakeMembers();
     private final Path dataDir;
     private final NodeStore store;
+    private final AclCache acls;
     final AgentTokens tokens;
     final LocalState local;
     final HttpApi http;
@@ -57,6 +59,7 @@ final class TestApi implements AutoCloseable {
         dataDir = Files.createTempDirectory("http-test-");
         store = NodeStore.open(dataDir);
         tokens = new AgentTokens(dataDir, config.acl().tokens());
+        acls = new AclCache(servers, tokens, config, Clock.SYSTEM);
         local =
                 new LocalState(
                         config,
@@ -65,6 +68,9 @@ final class TestApi implements AutoCloseable {
                         new AgentTokenClient(
                                 servers, () -> tokens.secret(AgentTokenType.AGENT).orElse("")),
                         source -> "",
+                        acls::allows,
+                        _ -> {},
+                        _ -> {},
                         Clock.SYSTEM,
                         Clock.SYSTEM,
                         new Random(1));
@@ -73,6 +79,7 @@ final class TestApi implements AutoCloseable {
                 new HttpApi(
                         config,
                         servers,
+                        acls,
                         local,
                         members,
                         new Control(),
@@ -135,6 +142,7 @@ final class TestApi implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        acls.close();
         store.close();
         try (var files = Files.walk(dataDir)) {
             files.sorted(Comparator.reverseOrder()).map(Path::toFile).forEach(File::delete);

@@ -154,7 +154,9 @@ class CatalogSyncSimulationTest {
             this.hasOtherWriters = hasOtherWriters;
             this.catalog = new SimulatedCatalog(clock, random);
             var client = new CatalogClient(catalog, tables::node, catalog);
-            this.sync = new CatalogSync(tables, client, clock, random);
+            this.sync =
+                    new CatalogSync(
+                            tables, client, all -> rejections = all, _ -> {}, clock, random);
         }
 
         void run() {
@@ -165,7 +167,6 @@ class CatalogSyncSimulationTest {
             } else {
                 catalog.beforeWrite = this::checkOrder;
             }
-            sync.onRejections(all -> rejections = all);
             catalog.afterRequest = this::recordOutcome;
             sync.start(_ -> {}, _ -> expireLostMoves());
             for (int steps = random.nextInt(5, 60); steps > 0; steps--) {
@@ -229,7 +230,6 @@ class CatalogSyncSimulationTest {
             ServiceDefinition plain = LocalFixture.service("a", "web");
             tables.putService(
                     CLIENT, plain.with("web", List.of(), plain.weights()), List.of(), false);
-            sync.onRejections(all -> rejections = all);
             sync.start(_ -> {}, _ -> {});
             clock.advance(Duration.ofSeconds(15));
             catalog.writes = 0;

@@ -17,7 +17,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
@@ -344,17 +343,16 @@ class CatalogSyncTest {
 
     @Test
     void reportsRejectionUntilServiceIsAccepted() throws Exception {
-        var reported = new AtomicReference<Map<String, String>>();
         servers.rejectService("bad");
         LocalState state = open(files(service("good", "good")));
-        state.onRejections(reported::set);
         state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
         // Wait for the listener, because the anti-entropy thread may push the service first and
         // call the listener only after addService() has returned.
-        awaitWakeUp().until(() -> Map.of("bad", "Invalid service address").equals(reported.get()));
+        awaitWakeUp()
+                .until(() -> Map.of("bad", "Invalid service address").equals(local.rejections));
         servers.rejectService("");
         state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
-        awaitWakeUp().until(() -> reported.get().isEmpty());
+        awaitWakeUp().until(() -> local.rejections.isEmpty());
     }
 
     @ParameterizedTest
@@ -365,16 +363,14 @@ class CatalogSyncTest {
     })
     void rejectionAdvisesWhatToDoAboutTheToken(String token, String error, String advice)
             throws Exception {
-        var reported = new AtomicReference<>(Map.<String, String>of());
         servers.rejectService("web", new ApiException(ApiException.Kind.FORBIDDEN, error));
         LocalState state = open(NO_DEFINITIONS);
-        state.onRejections(reported::set);
 
         state.addService(
                 ALLOW_ALL, service("web", "web").with(token, List.of(), Weights.DEFAULT), false);
 
-        LocalFixture.await(() -> assertThat(reported.get().get("web")).contains(advice));
-        assertThat(reported.get().get("web")).startsWithIgnoringCase(error);
+        LocalFixture.await(() -> assertThat(local.rejections.get("web")).contains(advice));
+        assertThat(local.rejections.get("web")).startsWithIgnoringCase(error);
     }
 
     @Test

@@ -49,6 +49,7 @@ class CatalogSyncTimingTest {
     private final SimulatedCatalog catalog = new SimulatedCatalog(clock, NO_LATENCY);
     private final LocalTables tables = new LocalTables(LocalFixture.node(), _ -> "");
     private final List<Integer> readTimes = new ArrayList<>();
+    private final List<String> rejectionReports = new ArrayList<>();
     private final Queue<Kind> readErrors = new ArrayDeque<>();
     private final Queue<Kind> watchErrors = new ArrayDeque<>();
     private final Queue<Kind> writeErrors = new ArrayDeque<>();
@@ -64,7 +65,14 @@ class CatalogSyncTimingTest {
         clock.advance(START);
         putNode(tables.node());
         var client = new CatalogClient(this::call, tables::node, this::send);
-        sync = new CatalogSync(tables, client, clock, HALF_JITTER);
+        sync =
+                new CatalogSync(
+                        tables,
+                        client,
+                        all -> rejectionReports.add(all.size() + " at " + now()),
+                        _ -> {},
+                        clock,
+                        HALF_JITTER);
     }
 
     @Test
@@ -138,13 +146,11 @@ class CatalogSyncTimingTest {
 
     @Test
     void reportsDeniedReadUntilTheNextSync() {
-        List<String> reports = new ArrayList<>();
-        sync.onRejections(all -> reports.add(all.size() + " at " + now()));
         readErrors.add(Kind.FORBIDDEN);
         start();
         runUntil(60_000);
 
-        assertThat(reports).containsExactly("1 at 0", "0 at 1000");
+        assertThat(rejectionReports).containsExactly("1 at 0", "0 at 1000");
     }
 
     @Test

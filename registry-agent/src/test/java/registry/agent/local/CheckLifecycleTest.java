@@ -276,12 +276,26 @@ class CheckLifecycleTest {
         memory = new LocalMemory(tables, Long.MAX_VALUE, 2L * Character.BYTES * MAX_EXCESS_CHARS);
         sync =
                 new CatalogSync(
-                        tables, new CatalogClient(catalog, tables::node, catalog), clock, random);
+                        tables,
+                        new CatalogClient(catalog, tables::node, catalog),
+                        _ -> {},
+                        _ -> {},
+                        clock,
+                        random);
         var scheduler =
                 new CheckScheduler(CheckKind.ALL, random, config.outputMaxSize(), config.tls());
         checks =
                 new LocalChecks(
-                        "n1", config, tables, store, memory, scheduler, catalog, sync, clock,
+                        "n1",
+                        config,
+                        tables,
+                        store,
+                        memory,
+                        scheduler,
+                        catalog,
+                        sync,
+                        LocalFixture.NO_ACLS,
+                        clock,
                         random);
         new DefinitionLoader(config, tables, store, checks, clock).load(files);
     }

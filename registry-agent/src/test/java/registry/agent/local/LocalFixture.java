@@ -9,8 +9,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.awaitility.core.ThrowingRunnable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig;
@@ -32,6 +35,7 @@ import registry.server.storage.NodeStore;
  */
 final class LocalFixture implements AutoCloseable {
     static final Definitions NO_DEFINITIONS = new Definitions(List.of(), List.of(), List.of());
+    static final AliasPermissions NO_ACLS = (_, _, _) -> true;
 
     final NodeStore nodeStore;
     final LocalStore store;
@@ -39,6 +43,7 @@ final class LocalFixture implements AutoCloseable {
     private final Clock clock;
     private final AgentConfig config;
     LocalState state;
+    volatile Map<String, String> rejections = Map.of();
 
     LocalFixture(Path dir, FakeServers servers, Clock clock, AgentConfig config, Definitions files)
             throws IOException {
@@ -97,6 +102,9 @@ final class LocalFixture implements AutoCloseable {
                         store,
                         servers,
                         source -> "",
+                        NO_ACLS,
+                        all -> rejections = all,
+                        _ -> {},
                         clock,
                         Clock.SYSTEM,
                         new SplittableRandom(7));
@@ -109,13 +117,20 @@ final class LocalFixture implements AutoCloseable {
     }
 
     /** Returns a local state that has not been loaded, for tests with a real server. */
-    static LocalState stateOn(LocalStore store, ServerClient servers) {
+    static LocalState stateOn(
+            LocalStore store,
+            ServerClient servers,
+            Consumer<Map<String, String>> onRejections,
+            LongConsumer onNodeIndex) {
         return new LocalState(
                 config(Duration.ofMinutes(5)),
                 node(),
                 store,
                 servers,
                 _ -> "",
+                NO_ACLS,
+                onRejections,
+                onNodeIndex,
                 Clock.SYSTEM,
                 Clock.SYSTEM,
                 new SplittableRandom(1));

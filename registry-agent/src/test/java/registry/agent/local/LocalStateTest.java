@@ -880,6 +880,9 @@ class LocalStateTest {
                 store,
                 servers,
                 source -> "",
+                LocalFixture.NO_ACLS,
+                _ -> {},
+                _ -> {},
                 clock,
                 Clock.SYSTEM,
                 new SplittableRandom(1));

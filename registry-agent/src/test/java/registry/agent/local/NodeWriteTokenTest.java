@@ -117,8 +117,12 @@ class NodeWriteTokenTest {
                     }
                     return single.server.call(request);
                 };
-        state = LocalFixture.stateOn(store, new AgentTokenClient(network, () -> token));
-        state.onRejections(all -> rejections = all);
+        state =
+                LocalFixture.stateOn(
+                        store,
+                        new AgentTokenClient(network, () -> token),
+                        all -> rejections = all,
+                        _ -> {});
         state.load(LocalFixture.NO_DEFINITIONS);
         state.startSync();
     }

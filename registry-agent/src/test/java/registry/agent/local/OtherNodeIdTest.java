@@ -57,6 +57,7 @@ class OtherNodeIdTest {
     private volatile boolean isReachable = true;
     private volatile String agentToken = ROOT;
     private volatile Map<String, String> rejections = Map.of();
+    private final AtomicLong reportedIndex = new AtomicLong(-1);
 
     @TempDir private Path dir;
     private SingleServer single;
@@ -84,8 +85,9 @@ class OtherNodeIdTest {
         state =
                 LocalFixture.stateOn(
                         new LocalStore(single.store),
-                        new AgentTokenClient(network, () -> agentToken));
-        state.onRejections(all -> rejections = all);
+                        new AgentTokenClient(network, () -> agentToken),
+                        all -> rejections = all,
+                        reportedIndex::set);
         state.load(files(service("web", "web", 80, List.of("own"), true)));
     }
 
@@ -150,24 +152,22 @@ class OtherNodeIdTest {
 
     @Test
     void reportsHigherNodeIndexThanEveryEarlierOwnerOnlyWhileItOwnsTheNode() throws Exception {
-        var reported = new AtomicLong(-1);
-        state.onNodeIndex(reported::set);
         SnapshotArchive.Saved ownedByOther = save();
         long firstIndex = nodeIndex();
         state.startSync();
         awaitRejection();
-        assertThat(reported).hasValue(0);
+        assertThat(reportedIndex).hasValue(0);
 
         register(OTHER_ID, "Check", SerfHealth.critical("n1"));
-        awaitWakeUp().until(() -> reported.get() > firstIndex);
+        awaitWakeUp().until(() -> reportedIndex.get() > firstIndex);
         SnapshotArchive.Saved ownedByAgent = save();
 
         restore(ownedByOther);
-        awaitWakeUp().until(() -> reported.get() == 0);
+        awaitWakeUp().until(() -> reportedIndex.get() == 0);
         long restoredIndex = nodeIndex();
 
         restore(ownedByAgent);
-        awaitWakeUp().until(() -> reported.get() > restoredIndex);
+        awaitWakeUp().until(() -> reportedIndex.get() > restoredIndex);
     }
 
     private long nodeIndex() throws InterruptedException {

@@ -216,9 +216,10 @@ class PushOrderSimulationTest {
 
         private void startAgent() {
             var client = new CatalogClient(catalog, tables::node, catalog);
-            sync = new CatalogSync(tables, client, clock, random);
+            sync =
+                    new CatalogSync(
+                            tables, client, all -> exempt = all.keySet(), _ -> {}, clock, random);
             exempt = Set.of();
-            sync.onRejections(rejections -> exempt = rejections.keySet());
             sync.start(_ -> {}, _ -> {});
         }
 

@@ -64,7 +64,7 @@ class RealServerTest {
         single = new SingleServer(dir, LocalFixture.node().id(), AclConfig.OFF);
         server = single.server;
         store = new LocalStore(single.store);
-        state = LocalFixture.stateOn(store, counted(server));
+        state = LocalFixture.stateOn(store, counted(server), _ -> {}, _ -> {});
         state.load(FILES);
         state.startSync();
     }

@@ -12,7 +12,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -50,7 +51,7 @@ import registry.server.acl.AclEndpoint;
  * policies take effect immediately. While the servers are unreachable, {@code acl.down_policy}
  * applies. This class is thread-safe.
  */
-public final class AclCache {
+public final class AclCache implements AutoCloseable {
     /**
      * The wait time of the blocking query that refreshes a token. A change to the default ACL
      * policy does not wake this query, so the agent can take this long to notice such a change.
@@ -84,7 +85,7 @@ public final class AclCache {
     private final ServerClient serverClient;
     private final AgentTokens agentTokens;
     private final String downPolicy;
-    private final Executor executor;
+    private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
     private final Clock clock;
     private final Authorizer recovery;
 
@@ -102,19 +103,13 @@ public final class AclCache {
      * Creates an empty cache.
      *
      * @param agentTokens the tokens configured on this agent
-     * @param executor runs the blocking refresh loops and loads tokens in the background
      */
     public AclCache(
-            ServerClient serverClient,
-            AgentTokens agentTokens,
-            AgentConfig config,
-            Executor executor,
-            Clock clock) {
+            ServerClient serverClient, AgentTokens agentTokens, AgentConfig config, Clock clock) {
         this.clock = clock;
         this.serverClient = serverClient;
         this.agentTokens = agentTokens;
         this.downPolicy = config.acl().downPolicy();
-        this.executor = executor;
         this.configuredLocally = config.node().server() || config.acl().server().enabled();
         this.enabled =
                 config.acl().server().enabled()
@@ -138,6 +133,12 @@ public final class AclCache {
         if (!configuredLocally) {
             executor.execute(this::trackAclStatus);
         }
+    }
+
+    /** Stops the background queries. */
+    @Override
+    public void close() {
+        executor.shutdownNow();
     }
 
     /** Returns whether ACLs are enabled. */
