@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig;
 import registry.common.net.IpAddresses;
 import registry.common.os.TextFiles;
@@ -17,6 +18,7 @@ import registry.common.os.TextFiles;
 final class AllowedHosts {
     private static final Path HOSTNAME_FILE = Path.of("/proc/sys/kernel/hostname");
     private static final Path HOSTS_FILE = Path.of("/etc/hosts");
+    private static final Pattern NUMBER = Pattern.compile("[0-9]+|0x[0-9a-f]*");
 
     /** Domain suffixes that resolve only within a host, a cluster or a local network. */
     private static final List<String> PRIVATE_SUFFIXES =
@@ -75,14 +77,12 @@ final class AllowedHosts {
     }
 
     /**
-     * Returns whether the name is an IP address. A name whose last label starts with a digit counts
-     * as an address, because no top-level domain starts with a digit. This also covers unusual
-     * notations such as {@code 127.1} and {@code 0x7f.1}.
+     * Returns whether the name is an IP address. A browser never resolves a name that "ends in a
+     * number", as the WHATWG URL Standard defines it. This covers unusual notations such as {@code
+     * 127.1} and {@code 0x7f.1}.
      */
     private static boolean isAddress(String name) {
         String last = name.substring(name.lastIndexOf('.') + 1);
-        return name.startsWith("[")
-                || name.indexOf(':') >= 0
-                || (!last.isEmpty() && Character.isDigit(last.charAt(0)));
+        return name.startsWith("[") || name.indexOf(':') >= 0 || NUMBER.matcher(last).matches();
     }
 }

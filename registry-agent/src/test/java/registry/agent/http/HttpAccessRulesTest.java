@@ -42,6 +42,7 @@ class HttpAccessRulesTest {
                 "127.1:8500",
                 "2130706433",
                 "0x7f.1",
+                "0X7F000001",
                 "[::1]:8500",
                 "[::1]",
                 "::1",
@@ -68,6 +69,7 @@ class HttpAccessRulesTest {
                 "localhost.rebound.example",
                 "127.0.0.1.rebound.example:8500",
                 "n1.rebound.example",
+                "rebound.4u",
                 "evil.service.consul:8500",
                 "n2.node.consul",
                 "consul.service.consul.rebound.example",
@@ -102,6 +104,10 @@ class HttpAccessRulesTest {
     @ValueSource(
             strings = {
                 "consul:8500",
+                "3proxy:8500",
+                "7f000001",
+                "0xg",
+                "127-0-0-1",
                 "host.docker.internal:8500",
                 "consul-server.infra.svc:8500",
                 "consul-server.infra.svc.cluster.local:8500"
