@@ -126,7 +126,8 @@ step_collect() {
     done
     (cd "$out/files" && rm SHA256SUMS && sha256sum -- * >SHA256SUMS)
     {
-        changes | sed "s,](docs/,]($url/blob/$tag/docs/,g"
+        # The placeholders in the documentation are filled in only after the commit has been tagged.
+        changes | sed "s,](docs/,]($url/blob/main/docs/,g"
         printf '\n### Container images\n\n'
         for name in "${IMAGES[@]}"; do
             echo "- \`$image_prefix/$name:$version\`"

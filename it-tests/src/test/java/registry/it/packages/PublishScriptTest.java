@@ -151,7 +151,7 @@ final class PublishScriptTest {
     void collectsNativeExecutableOnlyIfItsJobUploadedIt(boolean isUploaded) throws IOException {
         String tarball = "registry-native-1.2.0-rc.1-x86_64.tar.gz";
         String testKit = "test-kit/io/github/acme/registry/test-kit/1.2.0/test-kit-1.2.0";
-        write("CHANGELOG.md", "## 1.2.0\n\nChanges.\n");
+        write("CHANGELOG.md", "## 1.2.0\n\nSee the [guide](docs/guide.md).\n");
         for (String part :
                 List.of(
                         "x86_64/SHA256SUMS",
@@ -169,6 +169,9 @@ final class PublishScriptTest {
         assertThat(result.exit()).as(result.all()).isZero();
         String checksums = Files.readString(directory.resolve("target/publish/files/SHA256SUMS"));
         assertThat(checksums.contains(tarball)).as(checksums).isEqualTo(isUploaded);
+        assertThat(directory.resolve("target/publish/notes.md"))
+                .content()
+                .contains("/Acme/Tools/blob/main/docs/guide.md)");
     }
 
     @Test
