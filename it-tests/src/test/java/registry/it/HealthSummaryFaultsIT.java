@@ -208,7 +208,7 @@ final class HealthSummaryFaultsIT {
         browser.awaitText(".change", "Elected leader");
         assertThat(cluster.awaitLeader().agent().log())
                 .containsPattern("leader election won: .* sent no heartbeat");
-        browser.awaitText(".total", "No server can fail");
+        browser.awaitText(".total", "No spare server");
         browser.open(uiNode.client().agent() + "/ui/#/cluster");
         browser.awaitText(
                 "[aria-label=Servers] tbody tr:has(.critical) [data-label='Last contact']",

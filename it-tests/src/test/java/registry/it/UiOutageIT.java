@@ -109,7 +109,7 @@ final class UiOutageIT {
             String failureTolerance = ".total:last-child";
             Agent client = cluster.agent("c1");
             browser.open(client.http() + "/ui/");
-            browser.awaitText(failureTolerance, "No server can fail");
+            browser.awaitText(failureTolerance, "No spare server");
 
             client.kill();
             browser.awaitText(failureTolerance, "Health unknown");

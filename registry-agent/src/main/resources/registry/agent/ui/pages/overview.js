@@ -180,7 +180,7 @@ function FailureTolerance({summary}) {
     } else if (!Leader) {
         state = {status: 'critical', detail: 'No leader', current: true};
     } else if (tolerance === 0) {
-        state = {status: 'warning', detail: 'No server can fail'};
+        state = {status: 'warning', detail: 'No spare server'};
     }
     return html`
         <${Total} label="Failure tolerance" href="#/cluster" value=${Leader ? tolerance : 0}
