@@ -121,8 +121,8 @@ final class ReadinessLog implements SyncListener {
         if (isServer) {
             log.info("Synced service 'consul'");
         }
-        // Consul logs this line twice, and a fixture may wait for both. Its level is DEBUG, which
-        // -dev enables in Consul but not in registry.
+        // Consul logs this line twice, and a fixture may wait for both. With -dev, it also
+        // appears if the fixture changes the log level from DEBUG to INFO.
         for (int i = 0; i < 2; i++) {
             log.atLevel(isDevMode ? Level.INFO : Level.DEBUG).log("Node info in sync");
         }
