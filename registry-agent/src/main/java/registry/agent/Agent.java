@@ -3,8 +3,6 @@ package registry.agent;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -171,7 +169,6 @@ public final class Agent implements AgentControl, AutoCloseable {
         api = LocalApiAddress.of(config);
         metrics = new Metrics(config.telemetry(), List.of(new ProcessMetrics(), this::readGauges));
         try {
-            writePidFile();
             TransportTls tls = config.rpcTls().isUsed() ? new TransportTls(config.rpcTls()) : null;
             storage = new NodeStorage(config, tls, new GossipMetrics(metrics), status, closer);
             // Until now a signal kills the process, because a database recovery may never finish.
@@ -259,14 +256,6 @@ public final class Agent implements AgentControl, AutoCloseable {
         AgentLog.configure(loaded.config().log());
         loaded.warnings().forEach(warning -> log.warn("{}", warning));
         loaded.errors().forEach(error -> log.error("{}", error));
-    }
-
-    private void writePidFile() throws IOException {
-        Path file = config.process().pidFile();
-        if (file != null) {
-            Files.writeString(file, ProcessHandle.current().pid() + "\n");
-            closer.register(() -> Files.deleteIfExists(file));
-        }
     }
 
     /** Starts the cluster components and the listeners, and then the local services and checks. */

@@ -1,6 +1,7 @@
 package registry.agent;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
@@ -19,6 +20,7 @@ import registry.common.encryption.Keyring;
 import registry.rpc.transport.TransportTls;
 import registry.server.raft.RaftStorage;
 import registry.server.storage.DamagedDatabaseException;
+import registry.server.storage.DataDirectory;
 import registry.server.storage.NodeStore;
 
 /**
@@ -46,8 +48,8 @@ final class NodeStorage {
     private final @Nullable GossipMembership recovered;
 
     /**
-     * Opens the data directory and the database. If the database is damaged, blocks until {@link
-     * DatabaseRecovery} has replaced it.
+     * Creates and locks the data directory, writes the PID file, and opens the database. If the
+     * database is damaged, blocks until {@link DatabaseRecovery} has replaced it.
      *
      * @param tls the TLS settings for connections between nodes, or null to disable TLS
      */
@@ -61,8 +63,12 @@ final class NodeStorage {
         this.config = config;
         this.gossipMetrics = gossipMetrics;
         directory = closer.register(DataDirResolver.open(config));
-        tokens = new AgentTokens(directory.path(), config.acl().tokens());
+        // This comes first, because an opened directory no longer looks like Consul's.
         migration = ConsulMigration.begin(directory.path());
+        DataDirectory locked = closer.register(DataDirectory.open(directory.path()));
+        // The file is written and deleted under the lock, so a second agent cannot change it.
+        writePidFile(config.process().pidFile(), closer);
+        tokens = new AgentTokens(directory.path(), config.acl().tokens());
         keyring =
                 Keyring.of(
                         config.gossip().security(), directory.persistentFile("serf/local.keyring"));
@@ -70,19 +76,26 @@ final class NodeStorage {
         GossipMembership member = null;
         Database database;
         try {
-            database = Database.open(config, directory.path(), configuredId);
+            database = Database.open(config, locked, directory.path(), configuredId);
         } catch (DamagedDatabaseException e) {
             status.starting(
                     "the local database is damaged and will be replaced when a leader is reachable");
             var recovery = new DatabaseRecovery(config, directory.path(), e);
-            member = recovery.run(this::gossip, tls, keyring);
-            database = Database.open(config, directory.path(), configuredId);
+            member = recovery.run(locked, this::gossip, tls, keyring);
+            database = Database.open(config, locked, directory.path(), configuredId);
         }
         recovered = member;
         closer.register(database.store);
         raftStorage = database.raftStorage;
         localStore = database.localStore;
         node = config.catalogNode(database.nodeId);
+    }
+
+    private static void writePidFile(@Nullable Path file, Closer closer) throws IOException {
+        if (file != null) {
+            Files.writeString(file, ProcessHandle.current().pid() + "\n");
+            closer.register(() -> Files.deleteIfExists(file));
+        }
     }
 
     private record Database(
@@ -95,9 +108,10 @@ final class NodeStorage {
          *
          * @throws DamagedDatabaseException if data is corrupt or missing
          */
-        static Database open(AgentConfig config, Path dataDir, String configuredId)
+        static Database open(
+                AgentConfig config, DataDirectory locked, Path dataDir, String configuredId)
                 throws IOException {
-            NodeStore store = NodeStore.open(dataDir);
+            NodeStore store = NodeStore.open(locked);
             try {
                 var localStore = new LocalStore(store);
                 String nodeId = localStore.nodeId(configuredId);

@@ -143,12 +143,15 @@ public final class DatabaseRecovery {
      * @throws IOException if the database cannot be replaced or the thread is interrupted
      */
     public GossipMembership run(
-            Function<String, GossipMembership> gossip, @Nullable TransportTls tls, Keyring keys)
+            DataDirectory directory,
+            Function<String, GossipMembership> gossip,
+            @Nullable TransportTls tls,
+            Keyring keys)
             throws IOException {
         String id = nodeId();
         GossipMembership membership = gossip.apply(id);
         membership.open();
-        try (var directory = DataDirectory.open(dataDir)) {
+        try {
             awaitLeader(membership, id, tls, keys);
             Path stagingDir = dataDir.resolve("recovering");
             DurableFiles.deleteTree(stagingDir);

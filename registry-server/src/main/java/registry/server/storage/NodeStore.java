@@ -83,6 +83,7 @@ public class NodeStore implements AutoCloseable {
     private static final long MAX_WAL_BYTES = 16 << 20;
 
     private final DataDirectory directory;
+    private final boolean ownsDirectory;
     private final Cache cache = new LRUCache(CACHE_BYTES);
     private final ColumnFamilyOptions logOptions = familyOptions(LOG_MEMTABLE_BYTES);
     private final ColumnFamilyOptions smallOptions = familyOptions(SMALL_MEMTABLE_BYTES);
@@ -114,7 +115,12 @@ public class NodeStore implements AutoCloseable {
      * disk failures.
      */
     NodeStore(DataDirectory directory) throws IOException {
+        this(directory, /* ownsDirectory= */ true);
+    }
+
+    private NodeStore(DataDirectory directory, boolean ownsDirectory) throws IOException {
         this.directory = directory;
+        this.ownsDirectory = ownsDirectory;
         Path database = directory.database();
         List<ColumnFamilyDescriptor> descriptors = new ArrayList<>();
         for (String name : FAMILIES) {
@@ -224,16 +230,28 @@ public class NodeStore implements AutoCloseable {
      *     or another I/O error occurs
      */
     public static NodeStore open(Path dataDir) throws IOException {
-        RocksDB.loadLibrary();
         DataDirectory directory = DataDirectory.open(dataDir);
         try {
-            NodeStore store = new NodeStore(directory);
-            directory.sync();
-            return store;
+            return open(directory, /* ownsDirectory= */ true);
         } catch (IOException | RuntimeException e) {
             directory.close();
             throw e;
         }
+    }
+
+    /**
+     * Opens the database like {@link #open(Path)}, but leaves closing the directory to the caller.
+     */
+    public static NodeStore open(DataDirectory directory) throws IOException {
+        return open(directory, /* ownsDirectory= */ false);
+    }
+
+    private static NodeStore open(DataDirectory directory, boolean ownsDirectory)
+            throws IOException {
+        RocksDB.loadLibrary();
+        var store = new NodeStore(directory, ownsDirectory);
+        directory.sync();
+        return store;
     }
 
     private ColumnFamilyOptions familyOptions(long memtableBytes) {
@@ -504,7 +522,9 @@ public class NodeStore implements AutoCloseable {
         db.close();
         closeOptions();
         backups.close();
-        directory.close();
+        if (ownsDirectory) {
+            directory.close();
+        }
     }
 
     private void closeOptions() {
