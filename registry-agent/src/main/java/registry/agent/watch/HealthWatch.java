@@ -30,6 +30,12 @@ import registry.common.task.Clock;
 public final class HealthWatch {
     public static final String TYPE = "health";
 
+    /**
+     * The limit that keeps a hung script from blocking all later notifications. For the same
+     * reason, the next script starts even if the hung one cannot be killed.
+     */
+    public static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(1);
+
     static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
 
     /** How long an outage must last. It hides elections, failovers and restarts of an agent. */

@@ -66,7 +66,12 @@ public record ScriptWatchHandler(
             var outputTail = new OutputTail(MAX_OUTPUT_BYTES);
             Thread reader = outputTail.read(pipeline.getLast().getInputStream());
             onStart.accept(process.toHandle());
-            writeInput(process, result);
+            byte[] input = Json.write(result);
+            // A write to a full pipe ignores both the timeout and interrupts.
+            Thread.ofPlatform()
+                    .name("command-input")
+                    .daemon()
+                    .start(() -> writeInput(process, input));
             if (timeout != null && !process.waitFor(timeout)) {
                 throw new IOException("timed out after " + GoDuration.format(timeout));
             }
@@ -119,9 +124,9 @@ public record ScriptWatchHandler(
         }
     }
 
-    private static void writeInput(Process process, JsonNode result) {
+    private static void writeInput(Process process, byte[] input) {
         try (OutputStream in = process.getOutputStream()) {
-            in.write(Json.write(result));
+            in.write(input);
             in.write('\n');
         } catch (IOException e) {
             // The write fails if the command has exited or closed stdin. That is not an error,

@@ -48,9 +48,6 @@ public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
 
-    /** Without this limit, one hung script would silently block all later notifications. */
-    private static final Duration NOTIFICATION_TIMEOUT = Duration.ofMinutes(1);
-
     private final URI agent;
     private final ClientTls tls;
     private final String datacenter;
@@ -244,7 +241,7 @@ public final class WatchRunner implements AutoCloseable {
                                 definition.type(),
                                 output.strip());
         if (definition.type().equals(HealthWatch.TYPE)) {
-            return new ScriptWatchHandler(command, logOutput, NOTIFICATION_TIMEOUT, _ -> {});
+            return new ScriptWatchHandler(command, logOutput, HealthWatch.SCRIPT_TIMEOUT, _ -> {});
         }
         return (index, result) -> {
             CompletableFuture<ProcessHandle> process = registerScript();

@@ -389,6 +389,23 @@ class WatchRunnerTest {
     }
 
     @Test
+    void timesOutWhenUnreadInputExceedsPipeCapacity() {
+        var big = JsonNodeFactory.instance.textNode("y".repeat(2 << 20));
+        var handler =
+                new ScriptWatchHandler(
+                        List.of("sleep", "60"), _ -> {}, Duration.ofSeconds(1), _ -> {});
+        assertThatThrownBy(() -> handler.handle(0, big)).hasMessage("timed out after 1s");
+    }
+
+    @Test
+    void deliversInputThatExceedsPipeCapacity() throws Exception {
+        var output = new ArrayList<String>();
+        new ScriptWatchHandler(List.of("wc", "-c"), output::add)
+                .handle(0, JsonNodeFactory.instance.textNode("y".repeat(2_000_000)));
+        assertThat(output).containsExactly("2000003\n");
+    }
+
+    @Test
     void failsCommandThatExceedsItsTimeout() {
         var handler =
                 new ScriptWatchHandler(

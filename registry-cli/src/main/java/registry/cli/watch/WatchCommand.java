@@ -58,7 +58,9 @@ public final class WatchCommand {
                                                 retry.toSeconds()));
         boolean hasCommand = !flags.arguments().isEmpty();
         WatchHandler handler =
-                hasCommand ? script(flags, terminal) : (_, result) -> show(result, terminal);
+                hasCommand
+                        ? script(flags, terminal, isHealth)
+                        : (_, result) -> show(result, terminal);
         try {
             if (!isHealth) {
                 WatchHandler reporting = reportingFailures(handler, flags, terminal);
@@ -108,11 +110,14 @@ public final class WatchCommand {
         return parameters;
     }
 
-    private static WatchHandler script(Flags flags, Terminal terminal) {
+    private static WatchHandler script(Flags flags, Terminal terminal, boolean isHealth) {
         List<String> child = flags.arguments();
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         return new ScriptWatchHandler(
-                shell ? terminal.inShell(String.join(" ", child)) : child, null);
+                shell ? terminal.inShell(String.join(" ", child)) : child,
+                /* output= */ null,
+                isHealth ? HealthWatch.SCRIPT_TIMEOUT : null,
+                _ -> {});
     }
 
     private static WatchHandler reportingFailures(
