@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -15,30 +16,42 @@ import registry.common.identity.ServerStatus;
  * The protocol by which a server without a cluster joins an existing one or bootstraps a new one.
  *
  * <p>A <em>bootstrap vote</em> consists of a new cluster ID and the Raft IDs of the initial voters.
- * A server votes at most once for as long as it keeps its Raft ID, and syncs the vote to disk
- * before publishing it. Each server calls {@link #next} repeatedly with the metadata of the other
- * live servers:
+ * Votes are ordered by cluster ID. A server syncs its vote to disk before publishing it. Each
+ * server calls {@link #next} repeatedly with the metadata of the other live servers:
  *
  * <ol>
  *   <li>If the server has not voted and exactly one cluster exists, it joins that cluster.
- *   <li>If no cluster exists, the server waits until it knows {@code bootstrap_expect} servers with
- *       the same setting. The {@code bootstrap_expect} servers with the lowest Raft IDs become the
- *       initial voters. The voter with the lowest ID casts the first vote. With {@code
- *       bootstrap_expect} 1, the server votes for itself once it has stopped looking for an
- *       existing cluster.
- *   <li>The other initial voters cast the same vote. All remaining servers wait for the cluster to
- *       form, and then join it in step 1.
+ *   <li>If it sees neither a cluster nor a vote, the server waits until it knows {@code
+ *       bootstrap_expect} servers with the same setting. The {@code bootstrap_expect} servers with
+ *       the lowest Raft IDs become the initial voters. The voter with the lowest ID casts the first
+ *       vote. With {@code bootstrap_expect} 1, the server votes for itself once it has stopped
+ *       looking for an existing cluster.
+ *   <li>A server without a vote casts the lowest visible vote that names it. If none does, it waits
+ *       for the cluster to form, and then joins it in step 1.
  *   <li>A server starts Raft when all initial voters have cast the same vote, or when another
  *       server is already running the cluster that it voted for.
- *   <li>If an initial voter has cast a different vote or joined another cluster, the vote can never
- *       succeed. The server then joins the existing cluster, if there is exactly one.
+ *   <li>A vote is <em>dead</em> if one of its voters has cast a lower vote or belongs to another
+ *       cluster. Only then does a server abandon it: for the existing cluster if there is exactly
+ *       one, or, if there is none, for the lowest visible lower vote that names the server.
  * </ol>
  *
- * <p>A vote must be unanimous and is never changed. Two votes that share a voter therefore cannot
- * both succeed, even if servers have different or outdated views of each other. Conflicting votes,
- * different {@code bootstrap_expect} values and multiple clusters need an operator.
+ * <p><b>Safety.</b> A server's votes only descend, so the first server to abandon a vote has seen a
+ * voter that has never cast it and never will. A vote that all of its voters have cast is therefore
+ * never abandoned, and two votes that share a voter cannot both succeed, however outdated the
+ * servers' views are. Any two votes share a voter if {@code bootstrap_expect} exceeds half the
+ * servers.
+ *
+ * <p><b>Progress.</b> Once all voters see each other, a vote that is neither unanimous nor dead
+ * waits only for voters that hold a higher vote, so the votes cannot wait in a cycle. The lowest
+ * vote dies only if another one succeeds.
+ *
+ * <p>A lost initial voter, different {@code bootstrap_expect} values and multiple clusters need an
+ * operator.
  */
 final class Bootstrap {
+    private static final Comparator<BootstrapVote> VOTE_ORDER =
+            Comparator.comparing(BootstrapVote::clusterId);
+
     /**
      * The part of a server's status that matters here.
      *
@@ -75,14 +88,8 @@ final class Bootstrap {
         if (self.vote().isCast()) {
             return afterVote(self, others, clusters);
         }
-        if (clusters.size() == 1) {
-            return new Action.Join(clusters.iterator().next());
-        }
-        if (clusters.size() > 1) {
-            return conflict(
-                    ("cannot choose a cluster to join because the gossip pool contains "
-                                    + "multiple clusters: %s")
-                            .formatted(clusters));
+        if (!clusters.isEmpty()) {
+            return join(clusters);
         }
         if (self.expect() == 1) {
             return mayBootstrapAlone
@@ -100,30 +107,51 @@ final class Bootstrap {
         }
         Set<String> missing = new HashSet<>(localVote.initialVoters());
         missing.remove(self.raftId());
-        boolean hasConflict = false;
+        boolean isDead = false;
         for (Participant other : others) {
             if (other.vote().equals(localVote)) {
                 missing.remove(other.raftId());
             } else if (localVote.initialVoters().contains(other.raftId())) {
-                hasConflict |= other.vote().isCast() || !other.clusterId().isEmpty();
+                isDead |= isLower(other.vote(), localVote) || !other.clusterId().isEmpty();
             }
         }
         if (missing.isEmpty()) {
             return new Action.StartRaft();
         }
-        if (hasConflict && clusters.size() == 1) {
-            return new Action.Join(clusters.iterator().next());
+        if (!isDead) {
+            return waitFor(describeMissingVotes(missing.size(), localVote));
         }
-        return hasConflict
-                ? conflict(
-                        "servers have voted to bootstrap different clusters; stop the servers "
-                                + "that should not be in this cluster and remove their data directories")
-                : waitFor(
-                        "bootstrap votes are still missing from %d of %d initial voters. %s"
-                                .formatted(
-                                        missing.size(),
-                                        localVote.initialVoters().size(),
-                                        ServerStatus.CONNECTION_ADVICE));
+        if (!clusters.isEmpty()) {
+            return join(clusters);
+        }
+        return castOrWait(lowestVoteNaming(self, others).filter(vote -> isLower(vote, localVote)));
+    }
+
+    private static boolean isLower(BootstrapVote vote, BootstrapVote than) {
+        return vote.isCast() && VOTE_ORDER.compare(vote, than) < 0;
+    }
+
+    private static Optional<BootstrapVote> lowestVoteNaming(
+            Participant self, Collection<Participant> others) {
+        return others.stream()
+                .map(Participant::vote)
+                .filter(vote -> vote.initialVoters().contains(self.raftId()))
+                .min(VOTE_ORDER);
+    }
+
+    private static Action castOrWait(Optional<BootstrapVote> vote) {
+        return vote.isPresent()
+                ? new Action.Vote(vote.get())
+                : waitFor("other servers are bootstrapping a cluster, which this server will join");
+    }
+
+    private static Action join(Set<String> clusters) {
+        return clusters.size() == 1
+                ? new Action.Join(clusters.iterator().next())
+                : conflict(
+                        "cannot choose a cluster to join because the gossip pool contains "
+                                + "multiple clusters: "
+                                + clusters);
     }
 
     private static Action chooseVote(
@@ -133,24 +161,8 @@ final class Bootstrap {
                     "no existing cluster found, and bootstrap_expect is not set. "
                             + ServerStatus.CONNECTION_ADVICE);
         }
-        Set<BootstrapVote> castVotes =
-                others.stream()
-                        .map(Participant::vote)
-                        .filter(BootstrapVote::isCast)
-                        .collect(Collectors.toSet());
-        if (castVotes.size() > 1) {
-            return conflict(
-                    "servers have voted to bootstrap different clusters; stop the servers that "
-                            + "should not be in this cluster and remove their data directories. "
-                            + "Votes: "
-                            + castVotes);
-        }
-        if (castVotes.size() == 1) {
-            BootstrapVote proposal = castVotes.iterator().next();
-            return proposal.initialVoters().contains(self.raftId())
-                    ? new Action.Vote(proposal)
-                    : waitFor(
-                            "other servers are bootstrapping a cluster, which this server will join");
+        if (others.stream().anyMatch(other -> other.vote().isCast())) {
+            return castOrWait(lowestVoteNaming(self, others));
         }
         List<String> eligible = new ArrayList<>(List.of(self.raftId()));
         for (Participant other : others) {
@@ -172,6 +184,14 @@ final class Bootstrap {
         return initialVoters.getFirst().equals(self.raftId())
                 ? new Action.Vote(new BootstrapVote(newId.get(), initialVoters))
                 : waitFor("waiting for another server to propose the initial voters");
+    }
+
+    private static String describeMissingVotes(int missing, BootstrapVote vote) {
+        return ("bootstrap votes are still missing from %d of %d initial voters. %s. Only if an "
+                        + "initial voter has lost its data: stop all servers that have not joined "
+                        + "a cluster, move db, format, rows and snapshots out of their data "
+                        + "directories, and start them again")
+                .formatted(missing, vote.initialVoters().size(), ServerStatus.CONNECTION_ADVICE);
     }
 
     private static String describeMissingServers(

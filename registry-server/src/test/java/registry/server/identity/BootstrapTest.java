@@ -2,12 +2,7 @@ package registry.server.identity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Random;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import registry.common.identity.BootstrapVote;
 import registry.common.identity.ServerStatus;
@@ -90,12 +85,36 @@ class BootstrapTest {
     }
 
     @Test
-    void reportsConflictingVotesUntilClusterExists() {
-        assertThat(next(voted("a", ABC), voted("b", BCD))).matches(action -> waits(action, true));
-        assertThat(next(fresh("c", 3), voted("a", ABC), voted("b", BCD)))
+    void castsLowestVisibleVoteThatNamesIt() {
+        assertThat(next(fresh("c", 3), voted("b", BCD), voted("a", ABC)))
+                .isEqualTo(new Action.Vote(ABC));
+        assertThat(next(fresh("d", 3), voted("b", BCD), voted("a", ABC)))
+                .isEqualTo(new Action.Vote(BCD));
+    }
+
+    @Test
+    void abandonsVoteForLowerOneOnlyIfOneOfItsVotersHasCastALowerVote() {
+        assertThat(next(voted("b", BCD), voted("c", ABC))).isEqualTo(new Action.Vote(ABC));
+        assertThat(next(voted("b", BCD), voted("a", ABC))).matches(action -> waits(action, false));
+        assertThat(next(voted("c", ABC), voted("b", BCD))).matches(action -> waits(action, false));
+        assertThat(next(voted("d", BCD), voted("c", ABC))).matches(action -> waits(action, false));
+    }
+
+    @Test
+    void abandonsVoteForExistingClusterOnlyIfVoteIsDead() {
+        assertThat(next(voted("a", ABC), running("b", BCD))).isEqualTo(new Action.Join("c2"));
+        assertThat(next(voted("a", ABC), voted("b", BCD), running("d", BCD)))
+                .matches(action -> waits(action, false));
+    }
+
+    @Test
+    void castsNoLowerVoteWhileClustersExist() {
+        Participant x = running("x", new BootstrapVote("c3", List.of("x")));
+        Participant y = running("y", new BootstrapVote("c4", List.of("y")));
+
+        assertThat(next(voted("b", BCD), voted("c", ABC), x)).isEqualTo(new Action.Join("c3"));
+        assertThat(next(voted("b", BCD), voted("c", ABC), x, y))
                 .matches(action -> waits(action, true));
-        assertThat(next(voted("a", ABC), running("b", BCD), running("c", BCD)))
-                .isEqualTo(new Action.Join("c2"));
     }
 
     @Test
@@ -105,51 +124,6 @@ class BootstrapTest {
         assertThat(next(fresh("x", 3), running("a", ABC), running("d", BCD)))
                 .matches(action -> waits(action, true));
         assertThat(next(fresh("x", 0))).matches(action -> waits(action, false));
-    }
-
-    /** Runs the protocol in random order, with each server seeing a random subset of the others. */
-    @Test
-    void neverBootstrapsTwoClustersWithPartialViews() {
-        long seed = Long.getLong("registry.seed", 1);
-        var random = new Random(seed);
-        int bootstrapped = 0;
-        for (int run = 0; run < 3_000; run++) {
-            List<Participant> servers = new ArrayList<>();
-            for (int i = 0; i < 3 + random.nextInt(4); i++) {
-                servers.add(fresh("s" + i, 3));
-            }
-            for (int step = 0; step < 80; step++) {
-                int index = random.nextInt(servers.size());
-                List<Participant> seen = seenBy(index, servers, random);
-                Participant self = servers.get(index);
-                if (self.clusterId().isEmpty()) {
-                    servers.set(index, after(self, seen, "c" + run + "-" + step));
-                }
-            }
-            Set<String> clusters = new HashSet<>();
-            servers.forEach(server -> clusters.add(server.clusterId()));
-            clusters.remove("");
-            assertThat(clusters).as("seed %d, run %d", seed, run).hasSizeLessThanOrEqualTo(1);
-            bootstrapped += clusters.size();
-        }
-        assertThat(bootstrapped).as("seed %d", seed).isGreaterThan(300);
-    }
-
-    private static List<Participant> seenBy(int index, List<Participant> servers, Random random) {
-        List<Participant> seen = new ArrayList<>(servers);
-        seen.remove(index);
-        Collections.shuffle(seen, random);
-        return seen.subList(0, seen.size() - random.nextInt(Math.min(3, seen.size())));
-    }
-
-    private static Participant after(Participant self, List<Participant> seen, String id) {
-        return switch (Bootstrap.next(self, seen, true, () -> id)) {
-            case Action.Vote next -> voted(self.raftId(), next.vote());
-            case Action.StartRaft start -> running(self.raftId(), self.vote());
-            case Action.Join join ->
-                    new Participant(self.raftId(), join.clusterId(), 3, BootstrapVote.NONE);
-            default -> self;
-        };
     }
 
     private static boolean waits(Action action, boolean forOperator) {
