@@ -42,8 +42,9 @@ final class PeersFile {
         if (!listsOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
             throw new IOException(
                     ("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
-                                    + "\"%s\"}]. After this server has recovered, start the other "
-                                    + "servers with empty data directories")
+                                    + "\"%s\"}]. Keep the other servers stopped until this one has "
+                                    + "recovered. Then move db, rows and snapshots out of their "
+                                    + "data directories, and start them")
                             .formatted(file, config.nodeId(), address));
         }
         if (!hasHistory) {

@@ -219,7 +219,8 @@ public record MemberRecord(
                         + "%s) at %s:%d; give this agent a unique -node and -node-id, or stop "
                         + "one of the agents. If one host has replaced the other, stop the old "
                         + "one. If the data directory was copied from another host "
-                        + "or a machine image, empty it on the host that has the copy; "
+                        + "or a machine image, stop the agent that has the copy, and move db, rows, "
+                        + "snapshots, acl-node-secret and serf/*.json out of that directory; "
                         + "deleting the node-id file has no effect")
                 .formatted(name, id, address, port);
     }
