@@ -616,13 +616,14 @@ public class MembershipProtocol {
     // Suspicion, refutation and confirmation
 
     private void onFailure(ProbeTarget peer) {
+        // Before the first message, aliveAt may be backdated, so the silence is unknown.
+        String silence = peer.wasHeard ? " silent_millis=" + (clock.now() - peer.aliveAt) : "";
         node.log(
                 Level.INFO,
-                "gossip member is unresponsive: node=%s address=%s silent_millis=%d "
-                        + "connection_refused=%b",
+                "gossip member is unresponsive: node=%s address=%s%s connection_refused=%b",
                 peer.name,
                 peer.address,
-                clock.now() - peer.aliveAt,
+                silence,
                 detector.isRefused(peer));
         node.emit(new ProtocolAction.Disconnect(peer.address));
         if (peer.isNeighbor) {

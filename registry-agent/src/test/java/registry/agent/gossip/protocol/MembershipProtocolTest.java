@@ -153,6 +153,35 @@ class MembershipProtocolTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void logsSilenceOfFailedMemberOnlyIfItWasEverHeard(boolean wasHeard) {
+        MembershipProtocol protocol = protocol(member("n1", 8301));
+        MemberRecord suspect = member("n2", 8302);
+        var reporter = new UUID(1, 1);
+        var alive = GossipMessage.of(null, 0, List.of(suspect));
+        var failed = GossipMessage.of(null, 0, List.of(suspect.withState(State.FAILED, 0)));
+        protocol.step(1, new ProtocolEvent.Message(reporter, alive));
+        if (wasHeard) {
+            protocol.step(2, new ProtocolEvent.Ping(suspect.process(), false));
+        }
+        protocol.step(3, new ProtocolEvent.Message(reporter, failed));
+
+        List<String> lines = new ArrayList<>();
+        for (long now = protocol.wakeAt(); now < 10_000; now = protocol.wakeAt()) {
+            for (ProtocolAction output : protocol.step(now, new ProtocolEvent.Tick(now))) {
+                if (output instanceof ProtocolAction.Log entry) {
+                    lines.add(entry.line());
+                }
+            }
+        }
+
+        assertThat(lines)
+                .filteredOn(line -> line.startsWith("gossip member is unresponsive: node=n2"))
+                .singleElement()
+                .matches(line -> line.contains(" silent_millis=") == wasHeard);
+    }
+
     @Test
     void logsNameConflictOnceBeforeItIsConfirmed() {
         MembershipProtocol protocol = protocol(member("n1", 8301));
