@@ -102,7 +102,7 @@ class ArchitectureTest {
             noClasses()
                     .that()
                     .haveNameNotMatching(
-                            ".*\\.(CatalogWatches|ConfigFile|DesiredState|HaproxyController|PublishedServices)")
+                            ".*\\.(CatalogWatches|DesiredState|HaproxyController|PublishedServices)")
                     .should()
                     .accessFieldWhere(
                             describe(

@@ -33,7 +33,7 @@ final class CommandSource implements AddressSource {
     @Override
     public List<String> find(Map<String, String> environment)
             throws IOException, InterruptedException {
-        Process process = Subprocesses.inNewGroup(command).start();
+        Process process = Subprocesses.start(command, Subprocesses.inNewGroup(command));
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         var errors = new OutputTail(LookupErrors.MAX_REASON_LENGTH);
         try {
@@ -42,7 +42,7 @@ final class CommandSource implements AddressSource {
             errorReader.join();
             process.waitFor();
         } catch (InterruptedException e) {
-            Subprocesses.killGroup(process);
+            Subprocesses.kill(command, process);
             throw e;
         }
         if (process.exitValue() != 0) {

@@ -86,7 +86,7 @@ public final class CheckScheduler {
     private volatile Tls tls;
     private final AtomicInteger waitingForFirstRun = new AtomicInteger();
     private final AtomicInteger passingBeforeFirstRun = new AtomicInteger();
-    private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
+    private final Set<PeriodicJob> jobs = ConcurrentHashMap.newKeySet();
     private final ClientQuota runs =
             new ClientQuota(MemoryBudget.LOCAL_STATE.bytes() / 8, Long.MAX_VALUE);
 
@@ -175,9 +175,9 @@ public final class CheckScheduler {
      */
     public void awaitStopped(Duration timeout) throws InterruptedException {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
-        for (Thread runner : threads) {
+        for (PeriodicJob job : jobs) {
             Duration remaining = Duration.ofNanos(deadlineNanos - System.nanoTime());
-            if (!remaining.isPositive() || !runner.join(remaining)) {
+            if (!remaining.isPositive() || !job.thread.join(remaining)) {
                 return;
             }
         }
@@ -209,6 +209,7 @@ public final class CheckScheduler {
         /** A semaphore that is released to request an early run. */
         private final Semaphore runRequested = new Semaphore(0);
 
+        private volatile boolean isStopped;
         private int successes;
         private int failures;
         private boolean unexpectedFailureLogged;
@@ -240,7 +241,7 @@ public final class CheckScheduler {
         }
 
         PeriodicJob start() {
-            threads.add(thread);
+            jobs.add(this);
             thread.start();
             return this;
         }
@@ -252,6 +253,9 @@ public final class CheckScheduler {
                 } finally {
                     waiting.decrementAndGet();
                 }
+                if (!definition.args().isEmpty()) {
+                    awaitReplacedScripts();
+                }
                 while (true) {
                     runOnce();
                     awaitNextRun(interval);
@@ -259,7 +263,19 @@ public final class CheckScheduler {
             } catch (InterruptedException e) {
                 // The check was stopped.
             } finally {
-                threads.remove(thread);
+                jobs.remove(this);
+            }
+        }
+
+        /**
+         * Waits until the stopped checks with the same command have tried to kill it. Otherwise, a
+         * new registration could start the command before its surviving processes are known.
+         */
+        private void awaitReplacedScripts() throws InterruptedException {
+            for (PeriodicJob job : jobs) {
+                if (job.isStopped && job.definition.args().equals(definition.args())) {
+                    job.thread.join();
+                }
             }
         }
 
@@ -369,6 +385,7 @@ public final class CheckScheduler {
 
         @Override
         public void stop() {
+            isStopped = true;
             thread.interrupt();
         }
     }

@@ -28,7 +28,8 @@ public record ScriptCheck() implements Check {
             throws InterruptedException {
         var output = new OutputTail(maxBytes);
         try {
-            OptionalInt exit = Subprocesses.run(args, timeout, output);
+            OptionalInt exit =
+                    Subprocesses.run(args, Subprocesses.inNewGroup(args), timeout, output);
             return exit.isPresent() ? result(exit.getAsInt(), output) : timedOut(timeout, output);
         } catch (IOException e) {
             return CheckResult.critical(String.valueOf(e.getMessage()));

@@ -14,6 +14,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Starts and kills the commands that users configure. If {@code setsid} is available, a command
  * runs in a new session, so that its whole process group can be killed.
+ *
+ * <p>A command does not start while a killed run with the same <em>key</em> has {@link Survivors}.
+ * The key is the command line, without any parts that change from run to run.
  */
 public final class Subprocesses {
     private static final Logger log = LoggerFactory.getLogger(Subprocesses.class);
@@ -28,6 +31,9 @@ public final class Subprocesses {
     /** How long to wait for the output pipe to close after the process has exited or was killed. */
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
 
+    /** Static, because processes outlive the check or configuration that started them. */
+    private static final Survivors SURVIVORS = new Survivors();
+
     private Subprocesses() {}
 
     /**
@@ -35,36 +41,49 @@ public final class Subprocesses {
      * interrupt kills the command.
      *
      * @return the exit status, or empty after a timeout
-     * @throws IOException if the command cannot be started
+     * @throws IOException if {@link #start} fails
      */
-    public static OptionalInt run(List<String> args, Duration timeout, OutputTail output)
+    public static OptionalInt run(
+            List<String> key, ProcessBuilder command, Duration timeout, OutputTail output)
             throws IOException, InterruptedException {
-        Process process = DiskIo.call(() -> inNewGroup(args).redirectErrorStream(true).start());
+        Process process = start(key, command.redirectErrorStream(true));
         Thread reader = output.read(process.getInputStream());
         try {
             if (!process.waitFor(timeout)) {
-                killGroup(process);
+                kill(key, process);
                 reader.join(OUTPUT_DRAIN_TIMEOUT);
                 return OptionalInt.empty();
             }
             if (!reader.join(OUTPUT_DRAIN_TIMEOUT)) {
                 // A child process still holds the output pipe open.
-                killGroup(process);
+                kill(key, process);
             }
             return OptionalInt.of(process.exitValue());
         } catch (InterruptedException e) {
-            killGroup(process);
+            kill(key, process);
             throw e;
         }
     }
 
     /**
-     * Prepares a command that has no input and that {@link #killGroup} can stop.
+     * Starts a command. If an earlier run was just killed, first waits up to a second for its exit.
+     *
+     * @throws StillRunningException if an earlier run could not be killed
+     * @throws IOException if the command cannot be started for another reason
+     */
+    public static Process start(List<String> key, ProcessBuilder command)
+            throws IOException, InterruptedException {
+        SURVIVORS.requireNone(key);
+        return DiskIo.call(command::start);
+    }
+
+    /**
+     * Prepares a command that has no input and whose orphans {@link #kill} can find.
      *
      * @throws IOException if {@link #requireExecutable} fails
      */
     public static ProcessBuilder inNewGroup(List<String> args) throws IOException {
-        requireExecutable(args.getFirst());
+        DiskIo.run(() -> requireExecutable(args.getFirst()));
         List<String> command = new ArrayList<>();
         if (HAS_SETSID) {
             command.add("/usr/bin/setsid");
@@ -102,11 +121,27 @@ public final class Subprocesses {
     }
 
     /**
-     * Kills the process and all of its descendants. Also kills its process group if {@code setsid}
-     * is available.
+     * Kills the process, its descendants and the session that it leads, without waiting for them.
+     * If the process has already exited, kills only its group, and ignores any surviving daemons.
      */
-    public static void killGroup(Process process) {
-        List<ProcessHandle> descendants = process.descendants().toList();
+    public static void kill(List<String> key, Process process) {
+        if (!process.isAlive()) {
+            killGroup(process);
+            return;
+        }
+        List<ProcessHandle> others = new ArrayList<>(process.descendants().toList());
+        killGroup(process);
+        ProcessHandle.allProcesses()
+                .filter(other ->
+                        ProcessStat.of(other)
+                                .filter(stat -> stat.session() == process.pid())
+                                .isPresent())
+                .forEach(others::add);
+        others.forEach(ProcessHandle::destroyForcibly);
+        SURVIVORS.add(key, process, others);
+    }
+
+    private static void killGroup(Process process) {
         if (HAS_SETSID) {
             try {
                 new ProcessBuilder("/bin/sh", "-c", "kill -9 -" + process.pid())
@@ -117,7 +152,6 @@ public final class Subprocesses {
                 log.warn("failed to kill process group of command: error=\"{}\"", e.getMessage());
             }
         }
-        descendants.forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
     }
 }

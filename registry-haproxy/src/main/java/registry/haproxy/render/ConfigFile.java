@@ -10,10 +10,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -22,7 +21,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.DurableFiles;
-import registry.common.task.Clock;
+import registry.common.os.OutputTail;
+import registry.common.os.StillRunningException;
+import registry.common.os.Subprocesses;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -45,6 +46,7 @@ import registry.haproxy.runtime.WorkerApi;
 public final class ConfigFile {
     private static final Logger log = LoggerFactory.getLogger(ConfigFile.class);
     private static final Duration VALIDATION_TIMEOUT = Duration.ofSeconds(20);
+    private static final int MAX_OUTPUT_BYTES = 1 << 20;
     private static final Pattern PREFIX =
             Pattern.compile("\\[[A-Z]+] .*?\\(\\d+\\) : (config : )?(parsing )?");
     private static final Pattern VERSION = Pattern.compile("set-var proc\\.cfgver int\\((\\d+)\\)");
@@ -147,18 +149,23 @@ public final class ConfigFile {
      *
      * @param candidate the path of the temporary file, which is deleted afterward
      * @return the error, or null if the configuration is valid or HAProxy cannot be run
+     * @throws IOException if the file cannot be written, or an earlier validation could not be
+     *     killed
      */
     @Nullable String validate(String text, Path candidate) throws IOException {
         AtomicFile.write(candidate, text, path);
         try {
-            Process check;
+            var tail = new OutputTail(MAX_OUTPUT_BYTES);
+            OptionalInt exit;
             try {
                 ProcessBuilder command =
                         new ProcessBuilder(command(candidate))
-                                .redirectErrorStream(true)
                                 .redirectInput(Path.of("/dev/null").toFile());
                 addVariables(command.environment());
-                check = command.start();
+                List<String> key = List.of(haproxy.installation().binary(), "-c");
+                exit = Subprocesses.run(key, command, validationTimeout, tail);
+            } catch (StillRunningException e) {
+                throw new IOException("haproxy -c: " + e.getMessage(), e);
             } catch (IOException e) {
                 // The binary may be missing because HAProxy runs in another container. In that
                 // case, the HAProxy master reports configuration errors when it reloads.
@@ -167,17 +174,12 @@ public final class ConfigFile {
                         e.getMessage());
                 return null;
             }
-            // Read the output on another thread. Reading it here would block until HAProxy exits,
-            // so the timeout would never apply.
-            var reader = new FutureTask<>(check.getInputStream()::readAllBytes);
-            Clock.SYSTEM.start("haproxy-check", reader);
-            if (!check.waitFor(validationTimeout)) {
-                check.destroyForcibly();
+            if (exit.isEmpty()) {
                 return "haproxy -c timed out";
             }
-            String output = new String(reader.get(), StandardCharsets.UTF_8);
+            String output = tail.text();
             List<String> lines = text.lines().toList();
-            if (check.exitValue() == 0) {
+            if (exit.getAsInt() == 0) {
                 messages("[WARNING]", output, candidate, lines)
                         .forEach(warning ->
                                 log.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
@@ -195,8 +197,6 @@ public final class ConfigFile {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted");
-        } catch (ExecutionException e) {
-            throw new IOException("failed to read the output of haproxy -c", e.getCause());
         } finally {
             Files.deleteIfExists(candidate);
         }
