@@ -4,6 +4,7 @@ import static java.time.temporal.ChronoUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
@@ -26,6 +27,9 @@ final class ToleratedPauseIT {
             Map.of("probe_interval", "5s", "suspicion_mult", 6);
     private static final Duration FREEZE_DURATION = Duration.ofSeconds(25);
 
+    /** Ends just after a TCP retransmission, which causes the longest stall. */
+    private static final Duration OUTAGE_DURATION = Duration.ofSeconds(28);
+
     @AutoClose
     private final Cluster cluster =
             Cluster.of(3).later(1).clients(1).with("gossip_lan", GOSSIP).start();
@@ -46,6 +50,40 @@ final class ToleratedPauseIT {
         leader = cluster.awaitLeader();
         assertSurviveFreeze(List.of(leader), otherServer(leader));
         assertDeadHostsFailAndServerIsReplaced();
+    }
+
+    /** Unlike a frozen process, a paused virtual machine does not acknowledge TCP segments. */
+    @Test
+    void eventsFromToleratedOutageArriveInOrderAndGossipRecovers() throws Exception {
+        assumeTrue(cluster.hasNetwork(), "requires network namespaces");
+        Node leader = cluster.awaitLeader();
+        cluster.awaitMembers(4);
+        registerAndLock(client);
+        leader.put("/v1/event/fire/before", "");
+        await().until(() -> eventNames(client).contains("before"));
+
+        cluster.isolate(client);
+        client.pause();
+        for (String name : List.of("early", "late")) {
+            leader.put("/v1/event/fire/" + name, "");
+            Thread.sleep(OUTAGE_DURATION.dividedBy(2));
+        }
+        cluster.heal();
+        client.resume();
+        leader.put("/v1/event/fire/after", "");
+
+        // The documented limit of the stall is about the duration of the outage.
+        await().atMost(OUTAGE_DURATION.plusSeconds(10))
+                .untilAsserted(() ->
+                        assertThat(eventNames(client))
+                                .containsExactly("before", "early", "late", "after"));
+        assertThat(heldLocks(leader)).isEqualTo(1);
+        client.leave();
+        await().until(() -> leader.getJson("/v1/health/service/db").isEmpty());
+    }
+
+    private static List<String> eventNames(Node node) throws Exception {
+        return node.getJson("/v1/event/list").findValuesAsText("Name");
     }
 
     private void assertSurviveFreeze(List<Node> frozen, Node observer) throws Exception {
