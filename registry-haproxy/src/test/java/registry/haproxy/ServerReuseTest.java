@@ -8,6 +8,7 @@ import static registry.testsupport.Waits.WAIT_MILLIS;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.nio.file.Files;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -241,6 +242,19 @@ final class ServerReuseTest extends ControllerFixture {
                 return response.endsWith("new");
             });
             awaitServer(old.port(), Slot::isDraining);
+        }
+    }
+
+    @Test
+    void onlySlotPassesToSuccessorIfHaproxyCannotBeReloaded() throws Exception {
+        try (var old = new BackendServer("old");
+                var next = new BackendServer("new")) {
+            registry.put("web", "w", "", old.port());
+            start(web("slots: 1"));
+            awaitUp(old);
+            Files.delete(directory.resolve("master.sock"));
+            registry.put("web", "w", "", next.port());
+            awaitUp(next);
         }
     }
 

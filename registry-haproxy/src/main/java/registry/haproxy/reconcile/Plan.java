@@ -186,6 +186,22 @@ public record Plan(
         return states;
     }
 
+    /** Returns whether a server gets no requests only because HAProxy still has weight 0 for it. */
+    boolean hasStarvedServer() {
+        Worker worker = seen.worker();
+        return worker != null
+                && slotPlans.stream()
+                        .anyMatch(plan ->
+                                worker.slots(plan.service().key()).stream()
+                                        .filter(slot ->
+                                                slot.isUp()
+                                                        && slot.weight() == 0
+                                                        && !slot.hasAgent())
+                                        .map(slot -> plan.placed().get(slot.id()))
+                                        .anyMatch(instance ->
+                                                instance != null && instance.takesRequests()));
+    }
+
     public boolean needsReload() {
         return reloadReason != null || seen.loadedVersion() != target.version();
     }

@@ -195,7 +195,8 @@ final class Planner {
      * faster than a reload, and the only way forward if reloads fail.
      */
     private int maxKept(Backend backend, int slots) {
-        boolean canReload = seen.hasMaster() && state.rejection() == null;
+        boolean canReload =
+                state.isLoading() || (seen.processes() != null && state.rejection() == null);
         return backend.reusesSlots() ? Math.max(canReload ? 1 : 0, slots / 2) : slots;
     }
 

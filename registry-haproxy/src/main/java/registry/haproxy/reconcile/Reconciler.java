@@ -360,14 +360,17 @@ public final class Reconciler implements AutoCloseable {
                 continue;
             }
             problems.add(error);
-            long dueAt =
-                    reloadDueAt.computeIfAbsent(error, _ -> now + ERROR_RELOAD_DELAY.toNanos());
+            long dueAt = reloadDueAt.computeIfAbsent(error, _ -> now + reloadDelay().toNanos());
             if (now - dueAt >= 0 && reload.isIdle() && reload.rejection() == null) {
                 reloadDueAt.put(error, now + ERROR_RELOAD_INTERVAL.toNanos());
                 forceReload(error);
             }
         }
         return changeCount != countBefore;
+    }
+
+    private Duration reloadDelay() {
+        return lastPlan != null && lastPlan.hasStarvedServer() ? Duration.ZERO : ERROR_RELOAD_DELAY;
     }
 
     private void forceReload(String reason) {

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.common.task.VirtualClock;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.RecordingRuntimeApi;
@@ -171,14 +173,37 @@ class ReconcilerTest {
                 .contains("rejected \"set server a/srv1 addr 10.0.0.1 port 80\"");
     }
 
-    @Test
-    void checkThatFailsDuringAReloadIsPassedToTheNewWorker() {
-        String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0 6\n";
+    /** Makes HAProxy report the version of a configuration in which backend a has one slot. */
+    private void reportLoadedConfiguration() {
         long version =
                 new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
                         .structure(Map.of("a", 1, "b", 8))
                         .version();
         haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, true", "5, false"})
+    void rejectedWeightCausesImmediateReloadOnlyIfServerGetsNoRequests(
+            int weight, boolean reloads) {
+        reportLoadedConfiguration();
+        haproxy.reply("show info", "Version: 2.6\nPid: 7")
+                .reply(
+                        "show servers state",
+                        RecordingRuntimeApi.HEADER
+                                + "3 a 1 srv1 10.0.0.1 2 0 %d 9 80 6 0 6\n".formatted(weight))
+                .reply("set server a/srv1 weight 1", "Backend is using a static LB algorithm");
+        setInstances("a", 1);
+        setInstances("b");
+        clock.advance(Duration.ofSeconds(2));
+        // The file is backed up when a new version replaces it.
+        assertThat(Files.exists(directory.resolve("haproxy.cfg.good"))).isEqualTo(reloads);
+    }
+
+    @Test
+    void checkThatFailsDuringAReloadIsPassedToTheNewWorker() {
+        String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0 6\n";
+        reportLoadedConfiguration();
         haproxy.reply("show info", "Version: 2.6\nPid: 7")
                 .reply("show servers state", server.formatted(0, 17));
         setInstances("a", 1);
