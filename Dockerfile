@@ -55,7 +55,7 @@ RUN groupadd --gid 1000 consul \
     && useradd --system --uid 100 --gid consul --home-dir /consul consul \
     && install -d -o consul -g consul /consul /consul/config \
     && install -d -o consul -g consul -m 1777 /consul/data
-COPY packages/container/docker-entrypoint.sh /usr/local/bin/
+COPY deploy/packages/container/docker-entrypoint.sh /usr/local/bin/
 # There is no USER instruction: the entry point needs root to change the owner of a bind mount, and then drops privileges.
 VOLUME /consul/data
 EXPOSE 8300 8301 8301/udp 8302 8302/udp 8500 8600 8600/udp

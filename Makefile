@@ -57,7 +57,7 @@ SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregist
 	-Dtest.timeout=$$((240 + 10 * $(MINUTES)))m
 # Each fuzz target runs for a quarter of MINUTES.
 FUZZ = dev/test/fuzz.sh $$((15 * $(MINUTES))) $(SEED)
-MODULES := api-spec test-support registry-common registry-rpc registry-server consul-data registry-agent registry-cli registry-haproxy registry-native
+MODULES := api-spec test-support registry-common registry-rpc registry-server registry-agent registry-cli registry-haproxy registry-native
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
@@ -191,16 +191,16 @@ interop: build ## test unmodified third-party clients against an agent
 reference: build ## regenerate docs/reference from the help texts, schemas and metric tables
 	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) -Dit.test=ReferenceIT -Dregistry.updateReference=true
 
-docs: website/node_modules ## build the documentation site into target/docs
-	@npm --prefix website run --silent build
+docs: dev/website/node_modules ## build the documentation site into target/docs
+	@npm --prefix dev/website run --silent build
 
-docs-serve: website/node_modules ## serve the documentation site and reload it after each change
-	@npm --prefix website run --silent dev
+docs-serve: dev/website/node_modules ## serve the documentation site and reload it after each change
+	@npm --prefix dev/website run --silent dev
 
-website/node_modules: website/package-lock.json
+dev/website/node_modules: dev/website/package-lock.json
 	@node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null && command -v npm >/dev/null || { \
 		echo "The documentation site needs Node.js 20 or newer and npm. On Debian 13: sudo apt-get install nodejs npm" >&2; exit 1; }
-	@npm --prefix website ci --ignore-scripts --no-audit --no-fund
+	@npm --prefix dev/website ci --ignore-scripts --no-audit --no-fund
 	@touch $@
 
 fmt: ## format the Java sources and the web UI

@@ -22,7 +22,6 @@
     <module>registry-common</module>
     <module>registry-rpc</module>
     <module>registry-server</module>
-    <module>consul-data</module>
     <module>registry-agent</module>
     <module>registry-cli</module>
     <module>registry-haproxy</module>
@@ -159,11 +158,6 @@
       <dependency>
         <groupId>registry</groupId>
         <artifactId>registry-server</artifactId>
-        <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>registry</groupId>
-        <artifactId>consul-data</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -18,7 +18,7 @@ updates:
     groups:
       github-actions: {update-types: [minor, patch]}
   - package-ecosystem: npm
-    directories: [/registry-agent, /website]
+    directories: [/registry-agent, /dev/website]
     schedule: {interval: weekly}
     cooldown: {default-days: 7}
     commit-message: {prefix: build}

@@ -98,7 +98,6 @@
                   <excludes>
                     <exclude>registry:registry-rpc</exclude>
                     <exclude>registry:registry-server</exclude>
-                    <exclude>registry:consul-data</exclude>
                     <exclude>registry:registry-agent</exclude>
                     <exclude>registry:registry-cli</exclude>
                     <exclude>registry:registry-haproxy</exclude>

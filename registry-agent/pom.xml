@@ -33,10 +33,6 @@
       <artifactId>registry-server</artifactId>
     </dependency>
     <dependency>
-      <groupId>registry</groupId>
-      <artifactId>consul-data</artifactId>
-    </dependency>
-    <dependency>
       <groupId>org.jgroups</groupId>
       <artifactId>jgroups</artifactId>
     </dependency>

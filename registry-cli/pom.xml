@@ -30,10 +30,6 @@
     </dependency>
     <dependency>
       <groupId>registry</groupId>
-      <artifactId>consul-data</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>registry</groupId>
       <artifactId>registry-agent</artifactId>
     </dependency>
     <dependency>

@@ -125,7 +125,6 @@
                   <excludes>
                     <exclude>registry:registry-rpc</exclude>
                     <exclude>registry:registry-server</exclude>
-                    <exclude>registry:consul-data</exclude>
                     <exclude>registry:registry-agent</exclude>
                     <exclude>registry:registry-cli</exclude>
                     <exclude>org.jgroups</exclude>

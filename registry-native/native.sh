@@ -59,8 +59,8 @@ step_build() {
     cp -RL "$graalvm"/{legal,*release,LICENSE*,THIRD_PARTY_LICENSE*.txt} "$home/runtime"
     sh dev/build/sbom-add-runtime.sh "$home"
     # The JVM build has the libraries' licenses in their jars.
-    cp packages/copyright "$home/THIRD-PARTY-LICENSES"
-    cp packages/EPL-2.0.md "$home"
+    cp deploy/packages/copyright "$home/THIRD-PARTY-LICENSES"
+    cp deploy/packages/EPL-2.0.md "$home"
 }
 
 step_glibc() {

@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>registry-server</artifactId>
-  <description>The server: Raft, the replicated state, RPC endpoints and leader tasks</description>
+  <description>The server: Raft, the replicated state, RPC endpoints, leader tasks, and the import and export of Consul's data</description>
 
   <properties>
     <surefire.runOrder>reversealphabetical</surefire.runOrder>
@@ -52,6 +52,14 @@
     <dependency>
       <groupId>com.google.re2j</groupId>
       <artifactId>re2j</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.msgpack</groupId>
+      <artifactId>msgpack-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.commons</groupId>
+      <artifactId>commons-compress</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

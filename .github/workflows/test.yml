@@ -89,7 +89,7 @@ jobs:
         with:
           node-version: 22
       - run: make docs
-      - run: npm --prefix website test
+      - run: npm --prefix dev/website test
 
   workflows:
     runs-on: ubuntu-24.04

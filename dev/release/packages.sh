@@ -63,7 +63,7 @@ consul=$out/registry-as-consul
 
 mkdir -p "$agent/usr/bin" "$agent/$units" "$agent/$bash_completions" "$agent/$zsh_completions" "$agent/$fish_completions" \
     "$agent/usr/share/man/man1" "$agent/$lib/lib"
-cp -R packages/agent/. "$agent"
+cp -R deploy/packages/agent/. "$agent"
 cp -p "$home/bin/registry" "$agent/$lib/bin"
 cp -Rp "$home/runtime" "$agent/$lib"
 cp -Rp "$home/lib/native" "$agent/$lib/lib"
@@ -113,7 +113,7 @@ sed -e 's,/usr/bin/registry,/usr/bin/consul,' -e 's,^Description=.*,Description=
 for package in registry-agent registry-haproxy registry-as-consul; do
     doc=$out/$package/usr/share/doc/$package
     mkdir -p "$doc"
-    cp packages/copyright packages/EPL-2.0.md "$doc"
+    cp deploy/packages/copyright deploy/packages/EPL-2.0.md "$doc"
     printf '%s (%s) unstable; urgency=medium\n\n  * See CHANGELOG.md of registry-agent.\n\n -- %s  %s\n' "$package" "$version" \
         "$maintainer" "$(LC_ALL=C date -u -d "@$SOURCE_DATE_EPOCH" '+%a, %d %b %Y %H:%M:%S +0000')" | gzip -9n >"$doc/changelog.gz"
 done
@@ -131,7 +131,7 @@ deb() {
     [ "$package" != registry-haproxy ] || chmod 600 "$tree/etc/registry-haproxy.yaml"
     mkdir "$tree/DEBIAN"
     for script in postinst prerm postrm; do
-        install -m 755 "packages/deb/$package.$script" "$tree/DEBIAN/$script"
+        install -m 755 "deploy/packages/deb/$package.$script" "$tree/DEBIAN/$script"
     done
     (cd "$tree" && find etc -type f 2>/dev/null | sort | sed 's,^,/,') >"$tree/DEBIAN/conffiles"
     [ -s "$tree/DEBIAN/conffiles" ] || rm "$tree/DEBIAN/conffiles"
@@ -174,7 +174,7 @@ if command -v rpmbuild >/dev/null; then
         } >"$out/$package.files"
     done
     rpmbuild -bb --quiet --define "_topdir $PWD/$out/rpmbuild" --define "_rpmdir $PWD/$out" --define "trees $PWD/$out" \
-        --define "glibc $glibc" --define "package_version $version" packages/registry.spec
+        --define "glibc $glibc" --define "package_version $version" deploy/packages/registry.spec
     mv "$out/$(uname -m)"/*.rpm "$out"/noarch/*.rpm "$out"
     rm -r "$out/rpmbuild" "${out:?}/$(uname -m)" "$out/noarch" "$out"/*.files
 else

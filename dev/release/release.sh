@@ -21,9 +21,9 @@ for package in registry-agent registry-haproxy registry-as-consul; do
 done
 cp -p "target/dist/registry-$version.tar.gz" "target/dist/registry-$version-linux-$machine.tar.gz" LICENSE "$out"
 {
-    cat packages/copyright
+    cat deploy/packages/copyright
     printf '\n\nEclipse Public License 2.0\n\n'
-    cat packages/EPL-2.0.md
+    cat deploy/packages/EPL-2.0.md
 } >"$out/THIRD-PARTY-LICENSES"
 
 # Merge the SBOMs of both programs.

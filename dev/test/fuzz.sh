@@ -14,7 +14,7 @@ for artifact in jazzer jazzer-api; do
         mvn -q -N dependency:copy -Dartifact="com.code-intelligence:$artifact:$JAZZER_VERSION" -DoutputDirectory=target/fuzz
 done
 classpath=target/fuzz/jazzer-$JAZZER_VERSION.jar:target/fuzz/jazzer-api-$JAZZER_VERSION.jar
-for module in api-spec test-support registry-common registry-rpc registry-server consul-data registry-agent; do
+for module in api-spec test-support registry-common registry-rpc registry-server registry-agent; do
     classpath=$classpath:$module/target/test-classes:$module/target/classes
 done
 

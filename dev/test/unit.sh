@@ -22,9 +22,9 @@ if [ -z "$modules" ]; then
     echo "No test class matches \"$class\". Expected a class name such as KvEndpointTest." >&2
     exit 2
 fi
-# Compile only the named test class. Two modules use the test helpers of another one, so they need all classes.
+# Compile only the named test class. scenario-tests uses the test helpers of another module, so it needs all classes.
 case $modules in
-*consul-data* | *scenario-tests*) class='*' ;;
+*scenario-tests*) class='*' ;;
 esac
 reports=$PWD/target/unit-reports
 rm -rf "$reports"

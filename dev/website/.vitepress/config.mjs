@@ -5,10 +5,10 @@ import { defineConfig } from 'vitepress'
 import { search } from './search.mjs'
 import { sidebar } from './sidebar.mjs'
 
-const root = path.resolve(import.meta.dirname, '../..')
+const root = path.resolve(import.meta.dirname, '../../..')
 const docs = path.join(root, 'docs')
 const openApi = 'api-spec/src/main/resources/openapi/registry.yaml'
-const logo = `data:image/svg+xml;base64,${readFileSync(path.join(root, 'website/logo.svg'), 'base64')}`
+const logo = `data:image/svg+xml;base64,${readFileSync(path.join(root, 'dev/website/logo.svg'), 'base64')}`
 
 // GitHub Actions sets GITHUB_REPOSITORY. A local build has no links to the source code.
 const repository = process.env.GITHUB_REPOSITORY && `https://github.com/${process.env.GITHUB_REPOSITORY}`

@@ -27,7 +27,7 @@ import registry.common.client.RegistryClient.Response;
  * snapshot in Consul's format.
  */
 final class ConsulDataIT {
-    private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
+    private static final Path FILES = Path.of("../registry-server/src/test/resources/consul");
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String IMPORTED_TOKEN = "11111111-2222-4333-8444-555555555555";
 

@@ -52,6 +52,18 @@ class ArchitectureTest {
                     .dependOnClassesThat()
                     .resideInAPackage("registry.server");
 
+    /**
+     * The import and export of Consul's data build on the server, which must not know their
+     * formats.
+     */
+    @ArchTest
+    static final ArchRule serverDoesNotDependOnConsulFormats =
+            noClasses()
+                    .should()
+                    .dependOnClassesThat()
+                    .resideInAnyPackage(
+                            "registry.consul..", "org.msgpack..", "org.apache.commons.compress..");
+
     @ArchTest
     static final ArchRule stateDependsOnlyOnAllowedPackages =
             classes()

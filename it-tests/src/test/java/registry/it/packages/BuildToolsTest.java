@@ -25,7 +25,7 @@ final class BuildToolsTest {
     /** Creates a checkout that sees none of the host's build tools. */
     private static final String CREATE_HOST =
             """
-            cp -R "$SOURCE/Makefile" "$SOURCE/dev" .
+            tar -C "$SOURCE" -c --exclude=website Makefile dev | tar -x
             sed -i '/^export PATH/d' Makefile
             sed -i "s,/usr/lib/jvm,$PWD/jvm," dev/build/find-jdk.sh
             sed -i 's,for service in .*;,for service in haproxy.service;,' dev/install/*.sh

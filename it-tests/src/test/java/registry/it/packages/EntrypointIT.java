@@ -18,7 +18,10 @@ class EntrypointIT {
 
         Launcher.Result result =
                 Launcher.run(
-                        List.of("sh", "../packages/container/docker-entrypoint.sh", "keygen"),
+                        List.of(
+                                "sh",
+                                "../deploy/packages/container/docker-entrypoint.sh",
+                                "keygen"),
                         Map.of("PATH", path, "CONSUL_DISABLE_PERM_MGMT", "1"),
                         "");
 

@@ -32,7 +32,9 @@ import registry.it.Launcher.Result;
 @Tag("verify")
 class EntrypointTest {
     private static final Path SCRIPT =
-            Path.of("../packages/container/docker-entrypoint.sh").toAbsolutePath().normalize();
+            Path.of("../deploy/packages/container/docker-entrypoint.sh")
+                    .toAbsolutePath()
+                    .normalize();
     private static final String NET_BIND_SERVICE = "0000000000000400";
 
     @TempDir private Path directory;

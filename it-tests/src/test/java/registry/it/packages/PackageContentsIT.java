@@ -32,7 +32,7 @@ final class PackageContentsIT {
     private static final String BUILD =
             """
             cd "$1"
-            for source in dev packages docs README.md CHANGELOG.md pom.xml; do ln -s "$3/$source" .; done
+            for source in deploy dev docs README.md CHANGELOG.md pom.xml; do ln -s "$3/$source" .; done
             cp -a --attributes-only "$2/" home
             cp -a "$2/bin" "$2/etc" home
             cp "$2"/lib/*.sh "$2/lib/registry-cli.jar" "$2/lib/registry-haproxy.jar" home/lib

@@ -28,7 +28,7 @@ final class PublishScriptTest {
 
     @BeforeEach
     void copyScripts() {
-        assertThat(sh("", "cp -R \"$SOURCE/dev\" .").exit()).isZero();
+        assertThat(sh("", "tar -C \"$SOURCE\" -c --exclude=website dev | tar -x").exit()).isZero();
     }
 
     private Result sh(String tag, String script) {

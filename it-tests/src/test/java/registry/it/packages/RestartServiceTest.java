@@ -20,7 +20,7 @@ import registry.it.Launcher.Result;
  */
 class RestartServiceTest {
     private static final Path SCRIPT =
-            Path.of("../packages/agent/usr/lib/registry/bin/restart-service");
+            Path.of("../deploy/packages/agent/usr/lib/registry/bin/restart-service");
     private static final String STATE =
             """
             Healthy:                      true
