@@ -65,6 +65,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
+            <?m2e ignore?>
             <id>runtime-jars</id>
             <phase>package</phase>
             <goals>

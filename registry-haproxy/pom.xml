@@ -83,6 +83,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
+            <?m2e ignore?>
             <id>runtime-jars</id>
             <phase>package</phase>
             <goals>

@@ -113,7 +113,8 @@ final class AclImporter {
             // Discard Consul's hash, which is in a binary format. The registry computes a new hash
             // when it stores the object.
             row.remove("Hash");
-            ops.add(
+            // The Eclipse compiler rejects this switch as a method argument.
+            Op<?> op =
                     switch (type) {
                         case ACL_TOKEN -> token(row);
                         case ACL_POLICY -> {
@@ -124,7 +125,8 @@ final class AclImporter {
                             AclRole role = ConsulStructMapper.record(row, AclRole.class);
                             yield tx -> AclTables.put(tx, AclTables.ROLES, role);
                         }
-                    });
+                    };
+            ops.add(op);
         }
         // Even built-in objects count: Consul may have replicated them, or its management tokens
         // may have been deleted.
