@@ -37,7 +37,7 @@ TRACED := AutoJoinIT\#onlyMigrationCheck*,ConformanceIT,ConsulDataIT,DamagedData
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
 # DOCS_URL is the address of the documentation site, to which the web UI links by default.
 # Maven prints only compiler warnings and test summaries. See .mvn/maven.config.
-MVN = $(call require,mvn,Maven 3.8 or newer) -q -T1 $(COMMIT:%=-Dcommit=+%) $(DOCS_URL:%=-Ddocs.url=%) $(MAVEN_ARGS)
+MVN = $(call require,mvn,Maven 3.8 or newer) -q -T1 -DskipDistribution $(COMMIT:%=-Dcommit=+%) $(DOCS_URL:%=-Ddocs.url=%) $(MAVEN_ARGS)
 # Suppresses the "Tests are skipped" messages.
 NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
 STEP = $(call require,python3,Python 3) dev/test/test-step.py

@@ -416,6 +416,10 @@
             <reportsDirectory>${registry.reports}/${project.artifactId}</reportsDirectory>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
             <summaryFile>${registry.reports}/${project.artifactId}/failsafe-summary.xml</summaryFile>
+            <!-- Debian installs haproxy in a directory that is not on the PATH of ordinary users. -->
+            <environmentVariables>
+              <PATH>${env.PATH}:/usr/sbin:/sbin</PATH>
+            </environmentVariables>
             <systemPropertyVariables>
               <registry.home>${registry.home}</registry.home>
             </systemPropertyVariables>

@@ -69,6 +69,74 @@
   </build>
 
   <profiles>
+    <!-- Builds target/registry for the integration tests of this module and of it-tests, which depends on it. The Makefile
+         passes -DskipDistribution, because make rebuilds the distribution only after a change. -->
+    <profile>
+      <id>distribution</id>
+      <activation>
+        <property>
+          <name>!skipDistribution</name>
+        </property>
+      </activation>
+      <!-- These dependencies only order the build. They add nothing to the class path. -->
+      <dependencies>
+        <dependency>
+          <groupId>registry</groupId>
+          <artifactId>registry-cli</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>registry</groupId>
+          <artifactId>registry-haproxy</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <version>3.6.4</version>
+            <executions>
+              <execution>
+                <id>distribution</id>
+                <phase>pre-integration-test</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>sh</executable>
+                  <arguments>
+                    <argument>-c</argument>
+                    <argument>sh dev/build/dist.sh target/registry &amp;&amp; sh dev/build/aot.sh target/registry</argument>
+                  </arguments>
+                  <workingDirectory>${maven.multiModuleProjectDirectory}</workingDirectory>
+                  <environmentVariables>
+                    <JAVA_HOME>${java.home}</JAVA_HOME>
+                  </environmentVariables>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- Writes the inputs of dev/release/test-kit.sh to target/publish. -->
     <profile>
       <id>publish</id>

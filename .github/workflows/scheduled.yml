@@ -109,7 +109,7 @@ jobs:
       - run: sh dev/install/test-programs.sh && make build
       - name: Run the HAProxy tests
         run: >
-          python3 dev/test/test-step.py haproxy mvn -q -pl scenario-tests,it-tests -am verify
+          python3 dev/test/test-step.py haproxy mvn -q -pl scenario-tests,it-tests -am verify -DskipDistribution
           -Dtest='registry/haproxy/**/*Test' -Dit.test='registry/it/haproxy/*IT'
       - if: failure()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

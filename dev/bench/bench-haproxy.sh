@@ -11,7 +11,7 @@ command -v haproxy >/dev/null || {
     exit 1
 }
 # shellcheck disable=SC2086 # MAVEN_ARGS is a list.
-mvn -q ${MAVEN_ARGS-} -T1 -pl it-tests -am test-compile dependency:build-classpath \
+mvn -q ${MAVEN_ARGS-} -T1 -DskipDistribution -pl it-tests -am test-compile dependency:build-classpath \
     -Dmdep.outputFile="$PWD/target/bench-haproxy.classpath" -Dmdep.includeScope=test
 
 # Each request in flight uses a connection, and requests accumulate while a backend is frozen.

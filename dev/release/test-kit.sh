@@ -12,7 +12,7 @@ published() {
     sed -n "s,^  <$1>\(.*\)</$1>\$,\1,p" "$inputs/pom.xml"
 }
 
-mvn -q -pl test-kit -Ppublish package -Dmaven.test.skip=true "$@"
+mvn -q -pl test-kit -Ppublish package -DskipDistribution -Dmaven.test.skip=true "$@"
 group=$(published groupId) version=$(published version)
 directory=$work/bundle/$(echo "$group" | tr . /)/test-kit/$version
 artifact=$directory/test-kit-$version

@@ -32,7 +32,10 @@ class LauncherIT {
                     + "Protocol 2 spoken by default, understands 2 to 3"
                     + " \\(agent will automatically use protocol >2 when speaking to compatible agents\\)\n"
                     + "registry [0-9]+\\.[0-9]+\\.[0-9]+(-SNAPSHOT|-rc\\.[0-9]+)?"
-                    + "\\+[0-9a-f]{10,}(-dirty)?\n\n";
+                    // Only make passes the commit ID to Maven.
+                    + "(\\+[0-9a-f]{10,}(-dirty)?)"
+                    + (System.getProperty("commit") == null ? "?" : "")
+                    + "\n\n";
 
     @TempDir Path dir;
 
