@@ -15,6 +15,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
+import registry.testsupport.Prerequisites;
 
 /**
  * A test cluster with network fault injection. Each server and client agent is launched from the
@@ -515,7 +516,7 @@ public final class Cluster implements AutoCloseable {
 
     private Network network() {
         if (network == null) {
-            throw new IllegalStateException(
+            throw Prerequisites.unmet(
                     "cannot inject network faults: the nodes run on loopback addresses");
         }
         return network;

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import registry.common.harness.CleanupReaper;
+import registry.testsupport.Prerequisites;
 
 /**
  * An ext4 file system in an image file, for simulating power loss. Data that was written but not
@@ -63,9 +64,8 @@ public final class CrashableDisk implements AutoCloseable {
     }
 
     /**
-     * Creates and mounts an empty disk.
-     *
-     * @throws IOException if the disk cannot be created or mounted, for example without root
+     * Creates and mounts an empty disk. Throws {@link Prerequisites#unmet} if that fails, for
+     * example without root.
      */
     public static CrashableDisk ofMebibytes(int size) throws IOException {
         var disk = new CrashableDisk(Files.createTempDirectory("registry-power"));
@@ -79,7 +79,7 @@ public final class CrashableDisk implements AutoCloseable {
             return disk;
         } catch (IOException e) {
             disk.close();
-            throw e;
+            throw Prerequisites.unmet("cannot mount a disk: " + e.getMessage());
         }
     }
 

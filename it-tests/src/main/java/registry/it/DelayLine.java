@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import registry.common.harness.CleanupReaper;
+import registry.testsupport.Prerequisites;
 
 /**
  * A pair of TAP devices that adds latency: a frame written to one device is delivered to the other
@@ -35,6 +36,7 @@ final class DelayLine implements AutoCloseable {
      */
     static DelayLine open(Path namespace, String firstDevice, String secondDevice)
             throws IOException {
+        Prerequisites.requirePrograms("python3");
         String script;
         try (InputStream in = DelayLine.class.getResourceAsStream("delay.py")) {
             script = new String(Objects.requireNonNull(in).readAllBytes(), UTF_8);

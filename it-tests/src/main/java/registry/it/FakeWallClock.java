@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import registry.common.harness.CleanupReaper;
+import registry.testsupport.Prerequisites;
 
 /**
  * An adjustable wall clock for a child process. A test can move the clock forward or backward while
@@ -65,6 +66,7 @@ final class FakeWallClock implements AutoCloseable {
     }
 
     private static Path compile() throws IOException {
+        Prerequisites.requirePrograms("cc");
         Path directory = Files.createTempDirectory("registry-clock");
         CleanupReaper.deleteOnExit(directory);
         Path source = directory.resolve("clock.c");

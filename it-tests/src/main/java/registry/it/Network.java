@@ -99,7 +99,8 @@ final class Network implements AutoCloseable {
     /**
      * Creates a network with {@code size} hosts.
      *
-     * @throws IOException if network namespaces cannot be created, for example without root
+     * @throws IOException if network namespaces cannot be created, for example without root, or if
+     *     {@code nft} is missing
      */
     Network(int size) throws IOException {
         long pid = ProcessHandle.current().pid();
@@ -108,7 +109,7 @@ final class Network implements AutoCloseable {
                         .formatted(
                                 NAME, pid, CleanupReaper.startTime(pid), COUNT.incrementAndGet());
         CleanupReaper.runOnExit(SWEEP.strip() + "; sweep " + name);
-        var script = new StringBuilder(SWEEP_STALE + "set -e\n");
+        var script = new StringBuilder(SWEEP_STALE + "set -e\nnft --version >/dev/null\n");
         script.append("ip netns add HUB\nip -n HUB link add br0 type bridge\n");
         script.append("ip -n HUB link set br0 up\n");
         for (int i = 0; i < size; i++) {

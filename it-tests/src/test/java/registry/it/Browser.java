@@ -3,7 +3,6 @@ package registry.it;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -26,6 +25,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.core.ConditionTimeoutException;
 import registry.common.os.TextFiles;
+import registry.testsupport.Prerequisites;
 
 /** One tab of a headless Chromium, controlled through the DevTools protocol. */
 public final class Browser implements AutoCloseable {
@@ -75,11 +75,7 @@ public final class Browser implements AutoCloseable {
      * instead.
      */
     public static void assumeInstalled() {
-        boolean installed = Files.isExecutable(EXECUTABLE);
-        assertThat(installed || !"true".equals(System.getenv("CI")))
-                .as("CI requires the package chromium")
-                .isTrue();
-        assumeTrue(installed, "install the package chromium to run this test");
+        Prerequisites.requirePrograms(EXECUTABLE.toString());
     }
 
     /** Starts Chromium with an empty profile directory. */

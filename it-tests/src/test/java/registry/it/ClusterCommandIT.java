@@ -41,6 +41,7 @@ import registry.common.harness.AgentDirectory;
 import registry.common.harness.DropList;
 import registry.common.os.TextFiles;
 import registry.common.tls.ClientTls;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests the protocol, the security and the cleanup of {@code registry test-cluster}. The tests of
@@ -280,6 +281,7 @@ final class ClusterCommandIT {
     }
 
     @Test
+    @RequiresPrograms("python3")
     void documentedPythonExamplePasses() throws Exception {
         Matcher example =
                 Pattern.compile("(?ms)^```python\n(.*?)^```$")

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.common.harness.CleanupReaper;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Replays several hundred calls that were recorded from Consul 1.9.8, and compares the registry's
@@ -36,6 +37,7 @@ import registry.common.harness.CleanupReaper;
  * passes either way, because its differences depend on timing.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@RequiresPrograms("python3")
 final class ConformanceIT {
     private static final Path DATA = Path.of("src/test/resources/conformance").toAbsolutePath();
     private static final List<String> GROUPS =

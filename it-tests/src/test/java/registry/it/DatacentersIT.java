@@ -18,6 +18,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient.Response;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests two federated datacenters that have one server each. Most tests share a pair of servers
@@ -121,6 +122,7 @@ final class DatacentersIT {
     }
 
     @Test
+    @RequiresPrograms("haproxy")
     void haproxyFailsOverToRemoteDatacenterWithoutFailedRequests(@TempDir Path files)
             throws Exception {
         int port = Ports.free(1)[0];

@@ -15,12 +15,14 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Runs every documentation code block that is marked {@code sh run}. The blocks run unchanged on a
  * host with one server and the service {@code web}. A block that appears on several pages runs
  * once.
  */
+@RequiresPrograms({"curl", "dig", "jq"})
 final class DocumentedCommandsIT {
     private static final Pattern BLOCK =
             Pattern.compile("^( *)```sh run\n(.*?)^ *```$", Pattern.DOTALL | Pattern.MULTILINE);

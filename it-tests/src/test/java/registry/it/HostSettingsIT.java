@@ -21,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests how an agent interacts with its host: inherited process settings, endpoints that support
@@ -38,6 +39,7 @@ final class HostSettingsIT {
     @TempDir private Path directory;
 
     @Test
+    @RequiresPrograms({"curl", "jq", "openssl"})
     void checksInheritJavaOptionsAcceptLegacyTlsAndFollowDnsChanges() throws Exception {
         Sandbox sandbox;
         try {
@@ -94,6 +96,7 @@ final class HostSettingsIT {
         "tls1_2, true,  false, ParseException",
         "tls1_2, false, false, SSLHandshakeException"
     })
+    @RequiresPrograms("openssl")
     void jwksDownloadRequiresTls12AndTrustedCa(
             String protocol, boolean hostHasCa, boolean methodHasCa, String error)
             throws Exception {
@@ -151,6 +154,7 @@ final class HostSettingsIT {
     /** The server reverses each line of a request, which makes an invalid response. */
     @ParameterizedTest
     @CsvSource({"tls1, protocol_version", "tls1_2, 1.1/PTTH"})
+    @RequiresPrograms("openssl")
     void cloudLookupRequiresTls12(String protocol, String error) throws Exception {
         Certificates certificates = Certificates.in(directory);
         int port = Ports.free(1)[0];

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests an agent that is reachable only over HTTPS and a Unix socket, configured as in
@@ -113,6 +114,7 @@ final class HttpsIT {
     }
 
     @Test
+    @RequiresPrograms("openssl")
     void reloadsRenewedCertificateOnceItsKeyHasArrived(@TempDir Path directory) throws Exception {
         Certificates certificates = Certificates.in(directory);
         Certificates.create(directory, "cert create -server");

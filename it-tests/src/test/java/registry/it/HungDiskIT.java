@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -29,11 +28,8 @@ final class HungDiskIT {
 
     @Test
     void blockedWriteContinuesWhenTheTestProcessIsKilled() throws Exception {
-        try {
-            CrashableDisk.ofMebibytes(16).close();
-        } catch (IOException e) {
-            Assumptions.abort(e.getMessage());
-        }
+        // Skips the test if this host cannot mount a disk.
+        CrashableDisk.ofMebibytes(16).close();
         String java = ProcessHandle.current().info().command().orElseThrow();
         String classPath = System.getProperty("java.class.path");
         Process test = new ProcessBuilder(java, "-cp", classPath, getClass().getName()).start();

@@ -12,9 +12,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.harness.CleanupReaper;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests which daemons can start processes after their Java runtime has been updated on disk. */
 @Tag("jvm")
+@RequiresPrograms("haproxy")
 final class JavaUpdateIT {
     /**
      * Creates a runtime in $2 from links to the one in $1. The files from whose real paths Java

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests the {@code bin/registry} shell script: locating the installation and Java, choosing JVM
@@ -101,6 +102,7 @@ class LauncherIT {
     @ParameterizedTest
     @CsvSource({"agent, 256m, agent", "agent, 512g, agent", "members, 1g, cli"})
     @Tag("jvm")
+    @RequiresPrograms("curl")
     void aotCacheMatchesLauncherFlags(String command, String memory, String cache)
             throws Exception {
         assertThat(HOME.resolve("lib/" + cache + ".aot")).exists();

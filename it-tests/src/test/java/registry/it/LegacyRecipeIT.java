@@ -13,12 +13,14 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Runs a setup in the style of Consul 0.3: a check with the {@code script} key, and a watch whose
  * handler writes an HAProxy backend. {@code consul} is a symlink to the launcher. A sandbox allows
  * the test to use the usual ports (80 and 8500) and paths (/tmp/consul and /etc/consul.d).
  */
+@RequiresPrograms({"curl", "jq"})
 final class LegacyRecipeIT {
     private static final Path FILES = Path.of("src/test/resources/legacy");
 

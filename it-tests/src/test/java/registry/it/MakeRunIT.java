@@ -18,9 +18,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests the {@code make run} demo by running the commands that it prints. */
 @Tag("jvm")
+@RequiresPrograms({"curl", "haproxy"})
 final class MakeRunIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     private static final int REQUESTS_PER_SECOND = 50;

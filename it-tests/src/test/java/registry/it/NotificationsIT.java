@@ -2,7 +2,6 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -27,12 +26,15 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.common.client.RegistryClient;
+import registry.testsupport.Prerequisites;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Runs the examples of the notifications guide on two servers with ACLs. Only their URLs and tokens
  * are replaced. The receivers are a real ntfy server and a stand-in for a Slack webhook.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@RequiresPrograms("curl")
 final class NotificationsIT {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String ROOT = "root";
@@ -56,7 +58,7 @@ final class NotificationsIT {
         webhook.createContext("/", this::receive);
         webhook.start();
         Launcher.Result ntfy = Launcher.run(List.of("sh", "../dev/install/ntfy.sh"), Map.of(), "");
-        assumeTrue(ntfy.exit() == 0, "ntfy binary is not available: " + ntfy.err());
+        Prerequisites.require(ntfy.exit() == 0, "ntfy binary is not available: " + ntfy.err());
         String address = "127.0.0.1:" + Ports.free(1)[0];
         ntfyUrl = "http://" + address;
         start(

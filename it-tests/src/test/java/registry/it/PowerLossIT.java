@@ -4,14 +4,12 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Random;
 import java.util.function.IntPredicate;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -39,7 +37,7 @@ final class PowerLossIT {
     /** Verifies that the simulation really discards data that was not fsynced. */
     @Test
     void simulatedPowerLossKeepsOnlyFsyncedData() throws Exception {
-        try (CrashableDisk disk = openDisk(16)) {
+        try (CrashableDisk disk = CrashableDisk.ofMebibytes(16)) {
             Path synced = Files.writeString(disk.directory().resolve("synced"), "here");
             try (var file = FileChannel.open(synced, StandardOpenOption.WRITE)) {
                 file.force(true);
@@ -108,7 +106,7 @@ final class PowerLossIT {
      * times. Returns the number of acknowledged writes.
      */
     private static int runOnNewDisk(int cuts, long seed, Trigger trigger) throws Exception {
-        try (CrashableDisk disk = openDisk(DISK_MEBIBYTES);
+        try (CrashableDisk disk = CrashableDisk.ofMebibytes(DISK_MEBIBYTES);
                 AgentProcess agent =
                         AgentProcess.agent().dataDir(disk.directory().resolve("data")).prepare();
                 var load = new RegistrationLoad(agent)) {
@@ -132,14 +130,6 @@ final class PowerLossIT {
             }
             agent.kill();
             return load.acknowledged();
-        }
-    }
-
-    private static CrashableDisk openDisk(int mebibytes) {
-        try {
-            return CrashableDisk.ofMebibytes(mebibytes);
-        } catch (IOException e) {
-            return Assumptions.abort("cannot simulate power loss on this host: " + e.getMessage());
         }
     }
 }

@@ -2,7 +2,6 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,6 +12,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.testsupport.Prerequisites;
 
 /**
  * Compares what child processes and process tools see of registry and of a real Consul, when each
@@ -42,7 +42,8 @@ final class ProcessComparisonIT {
     void childrenSeeSameSettingsAndParentAsWithConsul() throws IOException {
         Launcher.Result consul =
                 Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
-        assumeTrue(consul.exit() == 0, "Consul binary is not available: " + consul.err());
+        Prerequisites.require(
+                consul.exit() == 0, "Consul binary is not available: " + consul.err());
 
         assertThat(observe(Launcher.registry()))
                 .contains("check: home=b", "handler: home=b")

@@ -1,7 +1,5 @@
 package registry.it;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,12 +11,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.testsupport.Prerequisites;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Sends the same random API calls to a registry agent and to a real Consul agent, and compares the
  * responses and the resulting state. {@code dev/install/consul.sh} provides the Consul binary.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@RequiresPrograms("python3")
 final class RandomCallsIT {
     private static String consul = "";
 
@@ -26,7 +27,7 @@ final class RandomCallsIT {
     static void findConsul() {
         Launcher.Result found =
                 Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
-        assumeTrue(found.exit() == 0, "Consul binary is not available: " + found.err());
+        Prerequisites.require(found.exit() == 0, "Consul binary is not available: " + found.err());
         consul = found.out().strip();
     }
 

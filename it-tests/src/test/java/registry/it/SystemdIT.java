@@ -12,6 +12,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.harness.CleanupReaper;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests an agent that runs under systemd: its notifications, its log and how it is stopped. */
 final class SystemdIT {
@@ -31,6 +32,7 @@ final class SystemdIT {
     @TempDir private Path directory;
 
     @Test
+    @RequiresPrograms("python3")
     void notifiesSystemdAndLogsNoSecrets() throws Exception {
         Path socket = directory.resolve("notify");
         Path notifications = directory.resolve("heard");

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
+import registry.testsupport.Prerequisites;
+import registry.testsupport.RequiresPrograms;
 
 /** Runs the CLI in a pseudo-terminal against an agent with default-deny ACLs. */
 final class TerminalIT {
@@ -124,6 +126,7 @@ final class TerminalIT {
     }
 
     private Process startInTerminal(String shell) throws IOException {
+        Prerequisites.requirePrograms("script", shell.split(" ")[0]);
         var builder =
                 new ProcessBuilder("script", "-qec", shell, "/dev/null")
                         .directory(directory.toFile())
@@ -153,6 +156,7 @@ final class TerminalIT {
     }
 
     @Test
+    @RequiresPrograms("script")
     void usesColorOnlyIfStandardOutputIsTerminal() {
         assertThat(inTerminal("registry members")).contains("\u001b[32malive\u001b[0m");
         assertThat(inTerminal("registry members | cat")).contains("alive").doesNotContain("\u001b");

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Runs the single-host tutorials and the README's example, each in one Bash session, and compares
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * must print nothing. A block marked {@code sh retry} is repeated until its output matches. Any
  * other block runs once.
  */
+@RequiresPrograms({"curl", "dig", "haproxy", "jq", "python3"})
 final class TutorialsIT {
     private static final Pattern STEP =
             Pattern.compile("(?ms)^```sh( retry)?\n(.*?)^```\n(?:\n```text\n(.*?)^```$)?");

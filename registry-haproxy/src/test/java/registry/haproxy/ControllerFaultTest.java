@@ -27,6 +27,7 @@ import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.UnixRuntimeApi;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests how the controller behaves when instances, HAProxy, the registry, the disk or its own
@@ -521,6 +522,7 @@ final class ControllerFaultTest extends ControllerFixture {
      * kernel still accepts connections for the process, but no reply arrives.
      */
     @Test
+    @RequiresPrograms("kill")
     void reportsFrozenHaproxy() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));

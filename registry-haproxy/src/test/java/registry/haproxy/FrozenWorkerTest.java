@@ -11,12 +11,14 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests the handover of a {@code single_writer} service while an old worker is frozen. That worker
  * may still be connected to the previous writer, so the new writer must not be enabled yet.
  */
 @Tag("verify")
+@RequiresPrograms("kill")
 final class FrozenWorkerTest extends ControllerFixture {
     @Test
     void closesConnectionsInOtherWorkersAndWithholdsNewWriter() throws Exception {

@@ -20,8 +20,10 @@ import registry.api.json.Json;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.status.StatusBoard;
+import registry.testsupport.RequiresPrograms;
 
 @Tag("verify")
+@RequiresPrograms("kill")
 class HaproxyMainTest {
     @TempDir private Path directory;
     private final int frontend = RealHaproxy.freePort();

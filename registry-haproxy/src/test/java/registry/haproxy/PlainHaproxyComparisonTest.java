@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.api.json.Json;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Sends the same random requests through a managed HAProxy and through a static configuration with
@@ -41,6 +42,7 @@ import registry.api.json.Json;
  * idempotent request whose connection closed without a response.
  */
 @Tag("verify")
+@RequiresPrograms("kill")
 final class PlainHaproxyComparisonTest extends ControllerFixture {
     private static final long SEED = Long.getLong("registry.seed", 1);
     private static final int INSTANCES = 4;

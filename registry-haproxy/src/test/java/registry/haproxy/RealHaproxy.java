@@ -14,6 +14,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import registry.haproxy.runtime.UnixRuntimeApi;
+import registry.testsupport.Prerequisites;
 
 /** Helpers for tests that run a real HAProxy. */
 public final class RealHaproxy {
@@ -30,8 +31,7 @@ public final class RealHaproxy {
 
     /**
      * Returns the path of the HAProxy binary. The path in the system property {@code haproxy} is
-     * tried first. If HAProxy is missing, this method fails the test instead of skipping it,
-     * because a skipped test would go unnoticed.
+     * tried first. If HAProxy is missing, this method throws {@link Prerequisites#unmet}.
      */
     public static String binary() {
         return Stream.of(
@@ -42,7 +42,7 @@ public final class RealHaproxy {
                 .filter(path -> Files.isExecutable(Path.of(path)))
                 .findFirst()
                 .orElseThrow(() ->
-                        new AssertionError(
+                        Prerequisites.unmet(
                                 "this test requires HAProxy; install it with: apt-get install haproxy"));
     }
 

@@ -3,7 +3,6 @@ package registry.consul;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -19,6 +18,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
+import registry.testsupport.Prerequisites;
 
 /** A real Consul server with ACLs. {@code dev/install/consul.sh} provides the binary. */
 final class ConsulServer implements AutoCloseable {
@@ -70,7 +70,7 @@ final class ConsulServer implements AutoCloseable {
                         .redirectErrorStream(true)
                         .start();
         String output = new String(install.getInputStream().readAllBytes(), UTF_8);
-        assumeTrue(install.waitFor() == 0, "Consul binary is not available: " + output);
+        Prerequisites.require(install.waitFor() == 0, "Consul binary is not available: " + output);
         return output.lines().toList().getLast();
     }
 

@@ -34,9 +34,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.HealthSummary;
 import registry.haproxy.config.ControllerConfig;
+import registry.testsupport.RequiresPrograms;
 
 /** Follows the HAProxy guides that promise more than {@link RecipesTest} checks. */
 @Tag("verify")
+@RequiresPrograms("curl")
 final class GuidesTest extends ControllerFixture {
     private static final String SITE = "shop.example.org";
 
@@ -249,6 +251,7 @@ final class GuidesTest extends ControllerFixture {
     }
 
     @Test
+    @RequiresPrograms({"certbot", "pebble"})
     void obtainsAndRenewsCertificateUnderTraffic() throws Exception {
         String guide = "haproxy-tls.md";
         Path certificates = Files.createDirectories(directory.resolve("etc/certs"));

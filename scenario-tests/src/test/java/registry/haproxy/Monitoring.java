@@ -31,6 +31,7 @@ import registry.server.catalog.CatalogOp;
 import registry.server.health.summary.SimulatedLeader;
 import registry.server.kv.KvOp;
 import registry.server.session.SessionOp;
+import registry.testsupport.Prerequisites;
 
 /**
  * An operator's view of a running controller. Its report and the instances of the stub registry
@@ -149,6 +150,7 @@ final class Monitoring {
             }
         }
         var random = new Random(Long.getLong("registry.seed", 1));
+        Prerequisites.requirePrograms("curl");
         var statuses = new StringBuilder();
         String file = Files.readString(config.haproxy().installation().config());
         for (MatchResult bind : BIND.matcher(file).results().toList()) {

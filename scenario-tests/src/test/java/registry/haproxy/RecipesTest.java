@@ -44,6 +44,7 @@ import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.UnixRuntimeApi;
+import registry.testsupport.Prerequisites;
 
 /**
  * Runs every example configuration from the HAProxy guides in a real HAProxy. Each run uses
@@ -76,6 +77,7 @@ final class RecipesTest {
 
     @TestFactory
     List<DynamicTest> everyRecipeServesAllRequests() throws Exception {
+        Prerequisites.requirePrograms(RealHaproxy.binary(), "curl");
         TestCertificate.write(root.resolve("shop.pem"), root.resolve("ca.pem"));
         tls = TestCertificate.context(root.resolve("shop.pem"));
         List<DynamicTest> tests = new ArrayList<>();

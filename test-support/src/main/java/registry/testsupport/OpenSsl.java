@@ -51,6 +51,7 @@ public record OpenSsl(Path directory) {
 
     /** Runs {@code openssl} in the directory, with space-separated arguments. */
     public void run(String arguments) throws IOException {
+        Prerequisites.requirePrograms("openssl");
         Process process =
                 new ProcessBuilder(("openssl " + arguments).split(" ", -1))
                         .directory(directory.toFile())

@@ -22,10 +22,12 @@ import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
 import registry.testsupport.OpenSsl;
+import registry.testsupport.RequiresPrograms;
 
 /** Compares the verdict of {@code validate -from-consul} with two real servers. */
 @ExtendWith(NodeLogs.class)
 @Execution(ExecutionMode.CONCURRENT)
+@RequiresPrograms("openssl")
 final class CertificateFormsIT {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
 

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests the {@link Cluster} harness itself: network namespaces, injected network faults and
@@ -77,6 +78,7 @@ final class ClusterIT {
             """;
 
     @Test
+    @RequiresPrograms("python3")
     void dropsPacketsOnlyInConfiguredDirection() throws Exception {
         try (Cluster cluster = Cluster.of(1).clients(1).prepare()) {
             Assumptions.assumeTrue(cluster.hasNetwork());

@@ -41,7 +41,9 @@ final class HungServerDiskIT {
 
     @AfterEach
     void stop() {
-        cluster.close();
+        if (cluster != null) {
+            cluster.close();
+        }
     }
 
     private static String get(Node node, String path) throws IOException, InterruptedException {

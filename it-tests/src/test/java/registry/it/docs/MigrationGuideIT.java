@@ -2,7 +2,6 @@ package registry.it.docs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.it.docs.GuideSite.TOKEN;
 import static registry.it.docs.GuideSite.eventually;
 
@@ -30,6 +29,8 @@ import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
+import registry.testsupport.Prerequisites;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Follows the migration guide with a real Consul: migrates, rolls back and migrates again. Between
@@ -152,6 +153,7 @@ final class MigrationGuideIT {
      * pauses until it has removed its backends.
      */
     @Test
+    @RequiresPrograms("haproxy")
     void haproxyKeepsItsBackendsDuringSwitchAndRollback() throws Exception {
         prepareConsul(Cluster.of(2).clients(1));
         Node client = cluster.node("c1");
@@ -424,9 +426,10 @@ final class MigrationGuideIT {
     }
 
     private void prepareConsul(Cluster.Builder plan) {
+        Prerequisites.requirePrograms("curl", "jq");
         Launcher.Result found =
                 Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
-        assumeTrue(found.exit() == 0, "Consul binary is not available: " + found.err());
+        Prerequisites.require(found.exit() == 0, "Consul binary is not available: " + found.err());
         Path consul = Path.of(found.out().strip());
         operator.fillIn("/usr/bin/registry", Launcher.registry());
         operator.fillIn("runuser -u consul -- ", "");

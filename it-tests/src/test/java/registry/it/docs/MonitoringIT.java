@@ -30,6 +30,7 @@ import registry.it.AgentProcess;
 import registry.it.Certificates;
 import registry.it.Launcher;
 import registry.it.Ports;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests the shipped alerting rules and Grafana dashboard with a real Prometheus. */
 final class MonitoringIT {
@@ -51,6 +52,7 @@ final class MonitoringIT {
     }
 
     @Test
+    @RequiresPrograms("promtool")
     void eachAlertFiresOnItsConditionAndOnlyThen() throws IOException {
         Path cases = Path.of("src/test/resources/monitoring/alerts-test.yaml");
         Files.copy(RULES, directory.resolve("prometheus-alerts.yaml"));
@@ -67,6 +69,7 @@ final class MonitoringIT {
     }
 
     @Test
+    @RequiresPrograms({"dig", "haproxy", "prometheus"})
     void dashboardAndAlertsQueryOnlyMetricsThatARealClusterExports() throws Exception {
         Certificates certificates = Certificates.in(directory);
         int[] firstPorts = Ports.free(5);

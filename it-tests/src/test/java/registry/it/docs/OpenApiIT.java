@@ -27,6 +27,7 @@ import registry.common.client.RegistryClient;
 import registry.it.AgentProcess;
 import registry.it.Launcher;
 import registry.it.docs.OpenApi.Operation;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests that the OpenAPI document is valid, and that a real server's requests and responses conform
@@ -124,6 +125,7 @@ final class OpenApiIT {
     }
 
     @Test
+    @RequiresPrograms("curl")
     void realRequestsAndResponsesMatchTheirSchemas() throws Exception {
         try (AgentProcess agent =
                 AgentProcess.agent()

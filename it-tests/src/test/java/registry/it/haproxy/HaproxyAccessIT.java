@@ -13,9 +13,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import registry.api.json.Json;
 import registry.it.AgentProcess;
+import registry.testsupport.RequiresPrograms;
 
 /** Verifies that {@code registry-haproxy} keeps routing when its ACL token lacks a permission. */
 @ResourceLock("load")
+@RequiresPrograms("haproxy")
 final class HaproxyAccessIT {
     private static final String MANAGEMENT_TOKEN = "root";
     private static final String READER_TOKEN = "aaaaaaaa-1111-2222-3333-444444444444";

@@ -20,6 +20,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.it.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests how {@code registry-haproxy} handles registry outages, instance changes and configuration
@@ -27,6 +28,7 @@ import registry.it.haproxy.HaproxyEnvironment.Instance;
  * faults.
  */
 @ResourceLock("load")
+@RequiresPrograms("haproxy")
 final class HaproxyChangeIT {
     private static final int RATE = 200;
     private static final double MAX_DELAY_MILLIS = 30_000;

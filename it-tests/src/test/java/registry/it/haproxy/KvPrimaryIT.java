@@ -14,8 +14,10 @@ import registry.it.AgentProcess;
 import registry.it.Launcher;
 import registry.it.Ports;
 import registry.it.haproxy.EchoClient.Protocol;
+import registry.testsupport.RequiresPrograms;
 
 /** Follows the guide for a primary that is named in a KV key, with its script and configuration. */
+@RequiresPrograms("haproxy")
 final class KvPrimaryIT {
     private static final String KEY = "/v1/kv/mysql/master/shop";
 

@@ -15,8 +15,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.AgentProcess;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests the health summary while HAProxy rejects a new configuration. */
+@RequiresPrograms("haproxy")
 final class RejectedConfigurationIT {
     @TempDir private Path directory;
 

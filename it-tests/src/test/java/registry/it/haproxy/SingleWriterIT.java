@@ -15,11 +15,13 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.it.AgentProcess;
 import registry.it.Ports;
 import registry.it.haproxy.EchoClient.Protocol;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Verifies that with {@code single_writer}, two HAProxy deployments choose the same service
  * instance, and that each is connected to only one instance at a time.
  */
+@RequiresPrograms("haproxy")
 final class SingleWriterIT {
     @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
     @AutoClose private final EchoBackend a = new EchoBackend("a", Ports.free(1)[0]);

@@ -16,8 +16,10 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 import registry.it.AgentProcess;
 import registry.it.Browser;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests the traffic view of the web UI with an agent, registry-haproxy, HAProxy and Chromium. */
+@RequiresPrograms("haproxy")
 final class UiTrafficIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

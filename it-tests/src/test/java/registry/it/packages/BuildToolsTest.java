@@ -15,12 +15,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
 import registry.it.Launcher.Result;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests what the Makefile installs, with stubs for the package managers and the build. {@code
  * dev/test/first-run-test.sh} uses the real programs.
  */
 @Tag("verify")
+@RequiresPrograms({"make", "script"})
 final class BuildToolsTest {
     /** Creates a checkout that sees none of the host's build tools. */
     private static final String CREATE_HOST =

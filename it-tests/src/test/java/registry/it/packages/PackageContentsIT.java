@@ -1,7 +1,6 @@
 package registry.it.packages;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,11 +17,13 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Builds the Debian packages with {@code dev/release/packages.sh} and inspects the unpacked files.
  */
 @Tag("jvm")
+@RequiresPrograms("dpkg-deb")
 final class PackageContentsIT {
     /**
      * A script that builds the packages in the directory $1 from the distribution $2 and the
@@ -49,7 +50,6 @@ final class PackageContentsIT {
 
     @BeforeAll
     static void buildPackages() throws IOException {
-        assumeTrue(Files.isExecutable(Path.of("/usr/bin/dpkg-deb")), "dpkg-deb is not installed");
         String distribution = Launcher.home().toRealPath().toString();
         String sources = Path.of("..").toRealPath().toString();
         Launcher.Result result =

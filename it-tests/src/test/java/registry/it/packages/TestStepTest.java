@@ -9,8 +9,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests the verdict of {@code dev/test/test-step.py} on a command that exits with code 0. */
+@RequiresPrograms("python3")
 final class TestStepTest {
     @TempDir private Path directory;
 

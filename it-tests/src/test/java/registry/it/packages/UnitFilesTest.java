@@ -7,24 +7,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
+import registry.testsupport.RequiresPrograms;
 
 /** Validates the systemd unit files with {@code systemd-analyze}, if it is installed. */
 @Tag("verify")
+@RequiresPrograms("systemd-analyze")
 class UnitFilesTest {
     @TempDir private Path directory;
 
     @ParameterizedTest
     @CsvSource({"registry-agent, registry", "registry-haproxy, registry-haproxy"})
     void unitFilePassesSystemdVerification(String module, String name) throws IOException {
-        Assumptions.assumeTrue(
-                Files.isExecutable(Path.of("/usr/bin/systemd-analyze")),
-                "systemd-analyze is not installed");
         String text =
                 Files.readString(
                         Path.of("..", module, "src/main/dist/etc/systemd", name + ".service"));

@@ -25,6 +25,7 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 import registry.it.cluster.MembershipObservations;
 import registry.it.cluster.SharedCluster;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests membership and failure detection with encrypted gossip, as seen by every node and in the
@@ -194,6 +195,7 @@ final class GossipIT {
      * still capture and resend a member's datagrams.
      */
     @Test
+    @RequiresPrograms("python3")
     void failedMemberRejoinsAfterRestartButNotAfterReplayAttack() throws Exception {
         Assumptions.assumeTrue(cluster.hasNetwork());
         Node victim = cluster.node("c2");

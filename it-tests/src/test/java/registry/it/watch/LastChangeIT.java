@@ -26,6 +26,7 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 import registry.it.Soak;
 import registry.it.docs.OpenApi;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests that after a burst of changes and then silence, every observer reaches the last change
@@ -38,6 +39,7 @@ import registry.it.docs.OpenApi;
  * </ol>
  */
 @ExtendWith(NodeLogs.class)
+@RequiresPrograms("haproxy")
 final class LastChangeIT {
     private static final List<String> MODES = List.of("leader", "consistent", "stale", "cached");
     private static final List<String> TOKENS =

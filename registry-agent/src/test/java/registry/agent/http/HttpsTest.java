@@ -32,6 +32,7 @@ import registry.common.client.RegistryClient;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import registry.testsupport.RequiresPrograms;
 
 /** Tests the API over TLS, with {@link RegistryClient} and with raw sockets. */
 @Tag("verify")
@@ -137,6 +138,7 @@ class HttpsTest {
         "https, --http2,   attacker.example,        403",
         "http,  --http1.1, elsewhere.example,       403"
     })
+    @RequiresPrograms("curl")
     void allowsHostThatCertificateCoversOnlyOverHttps(
             String scheme, String version, String host, String status) throws Exception {
         start("elsewhere", "");

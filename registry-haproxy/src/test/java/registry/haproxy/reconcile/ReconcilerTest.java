@@ -69,7 +69,9 @@ class ReconcilerTest {
 
     @AfterEach
     void close() {
-        reconciler.close();
+        if (reconciler != null) {
+            reconciler.close();
+        }
     }
 
     /** Runs a pass, and the background work that is due. */

@@ -1,7 +1,6 @@
 package registry.server.identity;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,6 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.server.identity.IdentitySimulation.Bug;
+import registry.testsupport.Prerequisites;
 
 /**
  * Replays sequences of {@link IdentitySimulationTest} against real processes of registry and of
@@ -30,7 +30,8 @@ class IdentityReplayTest {
     @BeforeAll
     static void findConsul() throws Exception {
         Result found = run("sh", "../dev/install/consul.sh");
-        assumeTrue(found.exit() == 0, "Consul binary is not available: " + found.output());
+        Prerequisites.require(
+                found.exit() == 0, "Consul binary is not available: " + found.output());
         consul = found.output().lines().toList().getLast();
     }
 
