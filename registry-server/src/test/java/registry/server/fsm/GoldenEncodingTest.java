@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -23,6 +24,8 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 import registry.api.json.StrictJson;
 import registry.api.json.UnknownFieldException;
@@ -73,6 +76,23 @@ class GoldenEncodingTest {
                     .as("encodings without a golden entry; see %s", actualFile)
                     .isEmpty();
             lowerLevels.addAll(actual);
+        }
+    }
+
+    /** A release adds the checksum of its new level. Never change an existing checksum. */
+    @ParameterizedTest
+    @CsvSource({
+        "1, 82154cc6bd2115b419d338d9f5a975b56d3a5a7926124b66048efd7418dc09f9",
+        "2, 906f1ad167088533461324fa0ed9c1e1312ee5d014cc8a3472291ee062505134"
+    })
+    void goldenFileOfReleasedLevelIsUnchanged(int level, String sha256) throws Exception {
+        assertThat(level).isLessThanOrEqualTo(Features.SUPPORTED_LEVEL);
+        try (InputStream in = GoldenEncodingTest.class.getResourceAsStream(fileName(level))) {
+            assertThat(MessageDigest.getInstance("SHA-256").digest(in.readAllBytes()))
+                    .withFailMessage(
+                            "%s has changed, but released servers cannot read new data at this level. Restore the file, and declare a new level: see docs/internals/adding-a-feature.md",
+                            fileName(level))
+                    .isEqualTo(bytes(sha256));
         }
     }
 
