@@ -12,7 +12,8 @@ import org.awaitility.Awaitility;
 /**
  * An isolated network and mount namespace. All ports are free, and writes to {@code /etc}, {@code
  * /usr/local/bin} and {@code /tmp} are not visible to the host. The network has a loopback
- * interface and one private address. Requires root or user namespaces.
+ * interface and one private address. Requires root, because a user namespace cannot change the
+ * files that the host's root owns.
  */
 public final class Sandbox implements AutoCloseable {
     /** The sandbox's private IP address. */
@@ -54,12 +55,9 @@ public final class Sandbox implements AutoCloseable {
      * @throws IOException if the host does not allow creating the namespaces or mounts
      */
     public static Sandbox open() throws IOException {
-        boolean root = "root".equals(System.getProperty("user.name"));
-        List<String> unshare =
-                root ? List.of("unshare", "-n", "-m") : List.of("unshare", "-r", "-n", "-m");
         Path directory = Files.createTempDirectory("registry-sandbox");
         Path outputFile = Files.createTempFile("registry-sandbox", ".log");
-        var command = new ArrayList<>(unshare);
+        var command = new ArrayList<>(List.of("unshare", "-n", "-m"));
         command.addAll(List.of("sh", "-c", SETUP, "sandbox", directory.toString()));
         Process holder =
                 new ProcessBuilder(command)
@@ -77,12 +75,8 @@ public final class Sandbox implements AutoCloseable {
             Files.deleteIfExists(directory);
             throw new IOException("failed to create sandbox: " + text.strip());
         }
-        var commandPrefix =
-                new ArrayList<>(List.of("nsenter", "-t", Long.toString(holder.pid()), "-n", "-m"));
-        if (!root) {
-            commandPrefix.addAll(List.of("-U", "--preserve-credentials"));
-        }
-        return new Sandbox(holder, directory, List.copyOf(commandPrefix));
+        var commandPrefix = List.of("nsenter", "-t", Long.toString(holder.pid()), "-n", "-m");
+        return new Sandbox(holder, directory, commandPrefix);
     }
 
     /** Returns a prefix that runs a command in the sandbox without creating an extra process. */
