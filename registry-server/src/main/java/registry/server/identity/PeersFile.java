@@ -18,8 +18,8 @@ import registry.server.config.ServerConfig;
  * creates {@code raft/peers.json} in the data directory of a surviving server and starts that
  * server.
  *
- * <p>Unlike in Consul, the file must list only this server. The other servers rejoin with empty
- * data directories, which ensures that all servers start from the same state.
+ * <p>Unlike in Consul, the file must list only this server. The other servers rejoin without their
+ * data, which ensures that all servers start from the same state.
  */
 final class PeersFile {
     private static final Logger log = LoggerFactory.getLogger(PeersFile.class);
@@ -43,8 +43,8 @@ final class PeersFile {
             throw new IOException(
                     ("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
                                     + "\"%s\"}]. Keep the other servers stopped until this one has "
-                                    + "recovered. Then move db, rows and snapshots out of their "
-                                    + "data directories, and start them")
+                                    + "recovered. Then move db, rows, snapshots and raft/peers.json "
+                                    + "out of their data directories, and start them")
                             .formatted(file, config.nodeId(), address));
         }
         if (!hasHistory) {
