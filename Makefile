@@ -244,7 +244,8 @@ packages: $(RUNTIME_STAMP) ## build .deb and .rpm packages in target/packages
 	@AOT=$(AOT) sh dev/release/packages.sh $(RUNTIME_DIR)
 
 release: ## build all release artifacts in target/release
-	@rm -f $(STAMP)
+	@# Maven does not remove the libraries of earlier builds.
+	@rm -rf $(STAMP) registry-cli/target/lib registry-haproxy/target/lib
 	@umask 022 && $(MAKE) -s dist packages
 	@sh dev/release/release.sh $(RUNTIME_DIR)
 
