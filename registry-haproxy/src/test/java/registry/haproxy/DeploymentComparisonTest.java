@@ -353,7 +353,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
             timeout connect 5s
             timeout client 50s
             timeout server 50s
-            timeout check 50s
+            timeout check 15s
             balance roundrobin
             option redispatch 1
             option httpchk GET /health

@@ -161,16 +161,16 @@ final class ServerReuseTest extends ControllerFixture {
         int agentPort = RealHaproxy.freePort();
         try (var old = new BackendServer("old");
                 var next = new BackendServer("new");
-                var agent = new AgentCheckServer("127.0.0.1", agentPort, "")) {
+                var agent = new AgentCheckServer("127.0.0.2", agentPort, "")) {
             registry.put("web", "w1", "", old.port());
             start(
                     web("server_options: agent-check agent-inter 200ms agent-port " + agentPort)
                             .replace("/health", "/health, timeout: 1h"));
             awaitUp(old);
-            // From now on, only the successor follows the agent.
-            RealHaproxy.send(
-                    directory.resolve("ha.sock"), "set server web/srv1 agent-addr 127.0.0.2");
+            // Only the successor's slot reaches the agent.
             await().until(() -> status().contains("\"inSync\": true"));
+            RealHaproxy.send(
+                    directory.resolve("ha.sock"), "set server web/srv2 agent-addr 127.0.0.2");
             next.stallChecks();
             registry.put("web", "w2", "", next.port());
             await().until(() -> next.checks() > 0);

@@ -34,7 +34,7 @@ final class SlotPlanner {
     // one command instead of four.
     private static final long LINGER_SECONDS = 2;
 
-    /** How soon an instance that is not serving can take requests, from best to worst. */
+    /** The ability of a successor to take requests, from best to worst. */
     private enum Readiness {
         READY,
         /** The first check can be a whole interval away. */
@@ -90,10 +90,7 @@ final class SlotPlanner {
                 vacate(slot);
             }
         }
-        boolean isMakingRoom =
-                !unplaced.isEmpty()
-                        && (!removals.isEmpty()
-                                || pool.slots().stream().anyMatch(Slot::expectsLateAgentReply));
+        boolean isMakingRoom = !unplaced.isEmpty() && !removals.isEmpty();
         // Two writers must never overlap.
         if (!hasOverlap && !additions.isEmpty() && !service.balancing().singleWriter()) {
             additions.addAll(removals);
@@ -141,7 +138,7 @@ final class SlotPlanner {
         unplaced.removeIf(instance -> assigned.containsKey(instance.endpoint()));
     }
 
-    /** Returns those of the departing servers that stay because no successor can serve yet. */
+    /** Returns the departing servers that stay because no successor can serve yet. */
     private List<Slot> serversToKeep(List<Slot> departing) {
         if (service.balancing().singleWriter() || service.retention().onEmpty().isZero()) {
             return List.of();

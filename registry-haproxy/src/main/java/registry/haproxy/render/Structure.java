@@ -54,7 +54,8 @@ public record Structure(
             boolean closesWhenDown) {
         /** Returns whether the options replace each server's weight for an {@code agent-check}. */
         boolean hasAgentWeight() {
-            return options.startsWith(" weight " + ConfigRenderer.AGENT_WEIGHT);
+            return check.isChecked()
+                    && options.startsWith(" weight " + ConfigRenderer.AGENT_WEIGHT);
         }
     }
 

@@ -144,11 +144,11 @@ class SlotPlanTest {
     }
 
     @Test
-    void waitsForLateAgentReplyBeforeReusingSlot() {
+    void doesNotReuseSlotThatExpectsLateAgentReply() {
         var slot = new Slot(3, 1, "srv1", endpoint(1), 5, 0, 100, 9, 0, false, 0x13);
         SlotPlan plan = plan(List.of(instance(2)), List.of(slot));
         assertThat(changes(plan)).isEmpty();
-        assertThat(plan.isMakingRoom()).isTrue();
+        assertThat(plan.unplaced()).containsExactly(instance(2));
     }
 
     @Test
