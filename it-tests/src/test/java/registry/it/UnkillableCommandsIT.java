@@ -22,6 +22,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import registry.api.json.Json;
 import registry.common.harness.CleanupReaper;
 import registry.common.os.ProcessTrees;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests commands that hang and cannot be killed. They switch to another user, and their parent
@@ -147,6 +148,7 @@ final class UnkillableCommandsIT {
 
     @Test
     @Tag("soak")
+    @RequiresPrograms("haproxy")
     void survivorsBlockSnapshotsLookupsAndValidationsButNotNotifications() throws Exception {
         var upload = new HungCommand();
         var lookup = new HungCommand();

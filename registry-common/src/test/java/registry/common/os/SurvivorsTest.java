@@ -8,8 +8,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import registry.testsupport.RequiresPrograms;
 
 /** Records processes without killing them, which has the same effect as a failed kill. */
+@RequiresPrograms("python3")
 class SurvivorsTest {
     private static final List<String> KEY = List.of("probe", "a");
 
