@@ -27,7 +27,7 @@ final class PlainHaproxy implements AutoCloseable {
                         .redirectErrorStream(true)
                         .redirectOutput(directory.resolve("plain.log").toFile())
                         .start();
-        awaitLoaded();
+        await().until(this::info, this::isCurrent);
     }
 
     long pid() {
@@ -36,8 +36,11 @@ final class PlainHaproxy implements AutoCloseable {
 
     void reload(String sections) throws IOException {
         write(sections);
-        RealHaproxy.send(masterSocket(), "reload");
-        awaitLoaded();
+        await().until(() -> {
+            // HAProxy loses a request that closely follows another reload.
+            RealHaproxy.send(masterSocket(), "reload");
+            return isCurrent(await().until(this::info, info -> info.contains("Pid: ")));
+        });
     }
 
     private Path write(String sections) throws IOException {
@@ -60,10 +63,12 @@ final class PlainHaproxy implements AutoCloseable {
         return Files.writeString(directory.resolve("plain.cfg"), text);
     }
 
-    private void awaitLoaded() {
-        await().until(
-                        () -> RealHaproxy.send(masterSocket(), "@1 show info").orElse(""),
-                        info -> info.contains("description: version " + version + "\n"));
+    private String info() {
+        return RealHaproxy.send(masterSocket(), "@1 show info").orElse("");
+    }
+
+    private boolean isCurrent(String info) {
+        return info.contains("description: version " + version + "\n");
     }
 
     private Path masterSocket() {

@@ -45,6 +45,7 @@ import registry.it.ProcessStats;
 public final class HaproxyEnvironment implements AutoCloseable {
     static final String WEB = "web";
     static final int BACKENDS = 3;
+    private static final Duration RELOAD_RETRY_DELAY = Duration.ofSeconds(10);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     private final Path directory;
@@ -364,6 +365,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
                     // retry.
                     socket.reload();
                     Awaitility.await()
+                            .atMost(RELOAD_RETRY_DELAY)
                             .pollInterval(Duration.ofMillis(20))
                             .until(() -> socket.workerPid() > 0 && socket.workerPid() != before);
                     return true;
