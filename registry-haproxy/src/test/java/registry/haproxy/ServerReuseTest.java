@@ -169,8 +169,8 @@ final class ServerReuseTest extends ControllerFixture {
             awaitUp(old);
             // Only the successor's slot reaches the agent.
             await().until(() -> status().contains("\"inSync\": true"));
-            RealHaproxy.send(
-                    directory.resolve("ha.sock"), "set server web/srv2 agent-addr 127.0.0.2");
+            String command = "set server web/srv2 agent-addr 127.0.0.2 port " + agentPort;
+            RealHaproxy.send(directory.resolve("ha.sock"), command);
             next.stallChecks();
             registry.put("web", "w2", "", next.port());
             await().until(() -> next.checks() > 0);
