@@ -62,6 +62,8 @@ class BackgroundWorkTest {
                     // The output of commands, which may be endless
                     "DockerCheck",
                     "OutputTail",
+                    // The input of a command, which may never read it
+                    "ScriptWatchHandler",
                     // A lookup that may hang, and that its caller abandons after a timeout
                     "AutoJoinEntry",
                     // The threads that JRaft needs
@@ -165,6 +167,7 @@ class BackgroundWorkTest {
                     "RegistryClient",
                     "RootHandler",
                     "SnapshotEndpoint",
+                    "Survivors",
                     "SystemdNotifier",
                     "TcpDialer",
                     "ThrottledBody",
