@@ -7,9 +7,12 @@ import static registry.testsupport.Waits.WAIT_MILLIS;
 
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.Set;
+import javax.net.ServerSocketFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -159,20 +162,20 @@ final class ServerReuseTest extends ControllerFixture {
     @ValueSource(strings = {"down 50%", "drain 50%", "maint 50%", "0%"})
     void agentReportCountsUntilInstanceReturnsFromMaintenance(String report) throws Exception {
         int agentPort = RealHaproxy.freePort();
+        // Only the successor has an agent.
+        var address = new InetSocketAddress("127.0.0.2", RealHaproxy.freePort());
         try (var old = new BackendServer("old");
-                var next = new BackendServer("new");
+                var next =
+                        new BackendServer(
+                                "new", address, ServerSocketFactory.getDefault(), Duration.ZERO);
                 var agent = new AgentCheckServer("127.0.0.2", agentPort, "")) {
             registry.put("web", "w1", "", old.port());
             start(
                     web("server_options: agent-check agent-inter 200ms agent-port " + agentPort)
                             .replace("/health", "/health, timeout: 1h"));
             awaitUp(old);
-            // Only the successor's slot reaches the agent.
-            await().until(() -> status().contains("\"inSync\": true"));
-            String command = "set server web/srv2 agent-addr 127.0.0.2 port " + agentPort;
-            RealHaproxy.send(directory.resolve("ha.sock"), command);
             next.stallChecks();
-            registry.put("web", "w2", "", next.port());
+            registry.put("web", "w2", "127.0.0.2", next.port());
             await().until(() -> next.checks() > 0);
             agent.report(report);
             awaitServer(next.port(), slot -> slot.weight() < 100);
@@ -182,10 +185,18 @@ final class ServerReuseTest extends ControllerFixture {
             awaitServing(next.port());
             assertThat(httpGet(frontend, "x", "/")).contains("503");
 
-            registry.putWithCheck("web", "w2", next.port(), "_node_maintenance", "critical");
+            registry.putRaw(
+                    "web",
+                    "w2",
+                    """
+                    {"Node":{"Node":"n1","Address":"127.0.0.2"},
+                     "Service":{"ID":"w2","Service":"web","Port":%d},
+                     "Checks":[{"CheckID":"_node_maintenance","Status":"critical"}]}
+                    """
+                            .formatted(next.port()));
             awaitServer(next.port(), slot -> !slot.isAgentEnabled());
             next.release();
-            registry.put("web", "w2", "", next.port());
+            registry.put("web", "w2", "127.0.0.2", next.port());
             awaitUp(next);
             assertThat(server(next.port()).weight()).isEqualTo(100);
         }
