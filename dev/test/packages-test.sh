@@ -161,6 +161,7 @@ part_one() {
     within 30 one 'test "$(systemctl show -p ActiveState -p NRestarts registry | sort | xargs)" = "ActiveState=failed NRestarts=0"
         journalctl -o cat -t registry >/tmp/log; cat /tmp/log; test "$(wc -l </tmp/log)" = 1; grep -q "registry setup" /tmp/log'
     follow "$install_page" 'Install the packages'
+    follow "$install_page" 'Start a single server'
     within 60 one "$leader"
     within 60 one 'registry catalog services | grep -qx ssh'
     within 60 one 'systemctl show -p StatusText registry | grep -q "=leader one, 1 server, 1 service"'
@@ -503,7 +504,7 @@ for part in "${parts[@]}"; do
     "part_$part"
 done
 if (($# == 0)); then
-    written=$(grep -h '^```sh ' "$install_page" "$cluster_page" "$upgrade_page" | grep -vcE ' (run|example)$')
+    written=$(grep -h '^ *```sh ' "$install_page" "$cluster_page" "$upgrade_page" | grep -vcE ' (run|example)$')
     ((blocks == written)) || die "only $blocks of the $written documented blocks were run"
 fi
 say 'all parts passed'

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Entry point of the agent image. It accepts the commands and environment variables of Consul's image.
-# See docs/guides/containers.md.
+# See docs/reference/images.md.
 #
 # Start the name of every internal variable with _registry_, so that it cannot overwrite a variable of the container.
 set -eu

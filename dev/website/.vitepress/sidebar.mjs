@@ -102,6 +102,7 @@ const sections = {
     'Metrics': 'reference/metrics',
     'Test cluster control API': 'reference/test-cluster',
     'Limits': 'reference/limits',
+    'Container images': 'reference/images',
     'Benchmarks': 'reference/benchmarks',
     'Web UI': 'reference/web-ui',
     'Versioning': 'reference/versioning',
