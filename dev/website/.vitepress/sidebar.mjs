@@ -48,6 +48,7 @@ const sections = {
       'Run in containers': 'guides/containers',
       'Run on Kubernetes': 'guides/kubernetes',
       'Federate datacenters': 'guides/federation',
+      'Replicate ACLs': 'guides/replicate-acls',
     },
     'Secure a cluster': {
       'Encrypt gossip': 'guides/gossip-encryption',
@@ -97,6 +98,7 @@ const sections = {
     'DNS': 'reference/dns',
     'Filtering': 'reference/filtering',
     'Prepared queries': 'reference/prepared-queries',
+    'Federation': 'reference/federation',
     'ACL rules': 'reference/acl',
     'Consul data': 'reference/consul-data',
     'Metrics': 'reference/metrics',

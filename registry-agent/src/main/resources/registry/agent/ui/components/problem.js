@@ -21,7 +21,7 @@ const GUIDES = {
     no_leader: 'guides/troubleshooting.md#no-cluster-leader',
     server_unavailable: 'guides/troubleshooting.md#an-agent-is-unreachable',
     certificate_expiry: 'guides/tls.md#renew-a-certificate',
-    acl_replication: 'guides/federation.md#replicate-acls-between-datacenters',
+    acl_replication: 'guides/replicate-acls.md',
     acl_mismatch: 'guides/enable-acls.md',
     heap_usage: 'guides/sizing.md#prevent-out-of-memory-errors',
     checks_failing: 'guides/troubleshooting.md#a-service-is-down-or-degraded',
