@@ -1,9 +1,10 @@
 # shellcheck shell=bash
-# The part "migration" of dev/test/packages-test.sh, which sources this file. It follows the migration guide on a site
+# The part "migration" of dev/test/packages-test.sh, which sources this file. It follows the migration guides on a site
 # with a real Consul. provision.sh describes the hosts.
 # shellcheck disable=SC2154 # The test script sets $leader and $work.
 
 migration_page=docs/guides/migrate-from-consul.md
+migration_pages=("$migration_page" docs/guides/migrated-hosts.md docs/guides/roll-back-to-consul.md)
 first=download-s1
 servers=(download-s1 package-s2 package-s3)
 clients=(download-c1 package-c2)
@@ -23,13 +24,13 @@ everywhere() {
     for name in "${nodes[@]}"; do must "$name" "$1"; done
 }
 
-# Prints the guide's first shell block that contains $1, and records its line number.
+# Prints the first shell block of the guides that contains $1, and records its file and line number.
 block() {
     awk -v wanted="$1" -v used="$work/used" '
-        /^```sh/ { line = NR; text = ""; next }
+        /^```sh/ { line = FILENAME ":" FNR; text = ""; next }
         /^```$/ && index(text, wanted) { printf "%s", text; print line >>used; found = 1; exit }
         { text = text $0 "\n" }
-        END { if (!found) print "echo the guide has no such block; false" }' "$migration_page"
+        END { if (!found) print "echo the guides have no such block; false" }' "${migration_pages[@]}"
 }
 
 boot_node() {
@@ -323,7 +324,7 @@ part_migration() {
     { block 'members -wan'; block 'restore /opt/consul'; } >/dev/null
     # part_dnf runs these blocks.
     { block 'dnf download'; block 'dnf swap consul'; block 'dnf swap registry'; } >/dev/null
-    grep -n '^```sh' "$migration_page" | cut -d : -f 1 | diff - <(sort -nu "$work/used") \
-        || die "the blocks at these lines of the migration guide were not run"
+    grep -n '^ *```sh' "${migration_pages[@]}" | cut -d : -f 1,2 | sort | diff - <(sort -u "$work/used") \
+        || die "the blocks at these lines of the migration guides were not run"
     say 'migration: ok'
 }

@@ -73,6 +73,8 @@ const sections = {
     },
     'Migrate': {
       'From Consul': 'guides/migrate-from-consul',
+      'Operate a migrated host': 'guides/migrated-hosts',
+      'Roll back to Consul': 'guides/roll-back-to-consul',
       'From your own haproxy.cfg': 'guides/haproxy-existing',
       'From Traefik or fabio': 'guides/haproxy-from-traefik',
     },

@@ -62,7 +62,9 @@ final class DocumentationTest {
                     "getting-started/install.md",
                     "getting-started/cluster.md",
                     "guides/upgrade.md",
-                    "guides/migrate-from-consul.md");
+                    "guides/migrate-from-consul.md",
+                    "guides/migrated-hosts.md",
+                    "guides/roll-back-to-consul.md");
 
     @ParameterizedTest
     @CsvSource({

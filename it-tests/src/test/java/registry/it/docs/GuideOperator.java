@@ -65,7 +65,7 @@ final class GuideOperator {
         this.inspector = inspector;
     }
 
-    /** The blocks below one heading of a guide. Closing it verifies that all of them were used. */
+    /** The blocks of one procedure in a guide. Closing it verifies that all of them were used. */
     final class Procedure implements AutoCloseable {
         private final List<String> blocks;
         private final Set<String> used = new HashSet<>();
@@ -106,9 +106,18 @@ final class GuideOperator {
     }
 
     Procedure follow(String guide, String heading) throws IOException {
+        return follow(guide, List.of(heading));
+    }
+
+    Procedure follow(String guide, List<String> headings) throws IOException {
         Map<String, List<String>> sections = blocksByHeading(guide);
-        assertThat(sections).containsKey(heading);
-        return new Procedure(sections.getOrDefault(heading, List.of()));
+        assertThat(sections.keySet()).containsAll(headings);
+        return new Procedure(
+                headings.stream().flatMap(heading -> sections.getOrDefault(heading, List.of()).stream()).toList());
+    }
+
+    Procedure followWholePage(String guide) throws IOException {
+        return follow(guide, List.copyOf(blocksByHeading(guide).keySet()));
     }
 
     /** Returns the shell and HCL blocks of a guide. Headings without blocks are omitted. */

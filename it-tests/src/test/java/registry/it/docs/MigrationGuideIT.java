@@ -43,14 +43,19 @@ import registry.testsupport.RequiresPrograms;
 @Execution(ExecutionMode.CONCURRENT)
 final class MigrationGuideIT {
     private static final String GUIDE = "migrate-from-consul.md";
+    private static final String ROLLBACK_GUIDE = "roll-back-to-consul.md";
     private static final String CHECK = "1. Check the configuration and data";
-    private static final String SERVERS = "3. Switch the servers";
+    private static final List<String> SERVERS = List.of(
+            "Save the final snapshot",
+            "Replace a downloaded executable",
+            "Replace HashiCorp's package",
+            "Restore the snapshot",
+            "Start the dependent units");
     private static final String VERIFY = "6. Verify the migration";
     private static final String SUSPEND = "Suspend templates and watches";
     private static final String RESUME = "Resume templates and watches";
     private static final String WAN = "Migrate federated datacenters";
     private static final String NO_SNAPSHOT = "Migrate without a snapshot";
-    private static final String ROLL_BACK = "Roll back to Consul";
     private static final String ROTATED_KEY = "q0Zr3m8dJx1uVb6TgYw2Hn5KcLe7PaS9oDf4RiXjM0E=";
     private static final String NOT_IMPORTED = "will not be imported";
 
@@ -64,51 +69,40 @@ final class MigrationGuideIT {
 
     @Test
     void everyProcedureHasATest() throws IOException {
-        assertThat(GuideOperator.blocksByHeading(GUIDE))
-                .containsOnlyKeys(
-                        CHECK,
-                        SERVERS,
-                        VERIFY,
-                        SUSPEND,
-                        RESUME,
-                        WAN,
-                        NO_SNAPSHOT,
-                        ROLL_BACK,
-                        // These need packages or systemd.
-                        "2. Prepare each node",
-                        "List the dependent units",
-                        "Keep a copy of HashiCorp's package",
-                        "5. Prevent Consul from starting again",
-                        "Wait for the API at startup",
-                        "Keep using configuration management",
-                        "Repair a host on which Consul was reinstalled");
+        List<String> headings = new ArrayList<>(List.of(CHECK, SUSPEND, VERIFY, RESUME, WAN, NO_SNAPSHOT));
+        headings.addAll(SERVERS);
+        // These need packages or systemd, as does all of migrated-hosts.md.
+        headings.addAll(List.of(
+                "2. Prepare each node",
+                "List the dependent units",
+                "Keep a copy of HashiCorp's package",
+                "5. Prevent Consul from starting again"));
+        assertThat(GuideOperator.blocksByHeading(GUIDE)).containsOnlyKeys(headings);
     }
 
     /** The other tests select blocks by their content, and run them in this order. */
     @Test
     void guideOrdersItsStepsAsTested() throws IOException {
-        String suspend = "(#suspend-templates-and-watches)";
-        String resume = "(#resume-templates-and-watches)";
         assertThat(GuideOperator.read(GUIDE))
                 .containsSubsequence(
-                        "## " + SERVERS,
-                        suspend,
+                        "## 3. Switch the servers",
+                        "## " + SUSPEND,
                         "save consul.snap",
                         "ln -sf",
                         "status/leader",
                         "acl bootstrap",
                         "restore consul.snap",
                         "## " + VERIFY,
-                        resume)
+                        "## " + RESUME);
+        assertThat(GuideOperator.read(ROLLBACK_GUIDE))
                 .containsSubsequence(
-                        "## " + ROLL_BACK,
                         "restore its copy",
-                        suspend,
+                        "#suspend-templates-and-watches)",
                         "-format=consul",
                         "remote.keyring",
                         "mv $consul.saved",
                         "restore back.snap",
-                        resume);
+                        "#resume-templates-and-watches)");
     }
 
     @Test
@@ -200,7 +194,7 @@ final class MigrationGuideIT {
             unprotected.awaitBackends("c1");
             assertBackendsKept(onServer, onClient);
 
-            var rollBack = operator.follow(GUIDE, ROLL_BACK);
+            var rollBack = operator.followWholePage(ROLLBACK_GUIDE);
             suspendWatches(server);
             suspendWatches(client);
             rollBack.run(server, "-format=consul");
@@ -561,7 +555,7 @@ final class MigrationGuideIT {
     }
 
     private void rollBack() throws Exception {
-        try (var rollBack = operator.follow(GUIDE, ROLL_BACK)) {
+        try (var rollBack = operator.followWholePage(ROLLBACK_GUIDE)) {
             rollBack.skip("apt install", "dnf swap", "daemon-reload");
             Set<String> migrated = entries(server);
             assertThat(operator.trySh(server, rollBack.block("mktemp")).exit()).isNotZero();

@@ -86,8 +86,8 @@ public final class ConsulMigration {
                 ("Consul's data in %s will not be imported, because registry already has its own "
                                 + "data there. If this node has been migrated, that is correct: "
                                 + "change nothing, because Consul's data is outdated. Only if you "
-                                + "have returned to Consul since, complete \"Roll back to Consul\" "
-                                + "in docs/guides/migrate-from-consul.md before you migrate again")
+                                + "have returned to Consul since, complete the last step "
+                                + "of docs/guides/roll-back-to-consul.md before you migrate again")
                         .formatted(dataDir));
     }
 

@@ -87,7 +87,7 @@ public final class HealthCommands {
                     """
                     %s: the agent at %s is probably Consul, because it responded to %s with status 404.
                     If you have migrated that host, Consul is serving outdated data. See "Repair a host \
-                    on which Consul was reinstalled" in the migration guide.\
+                    on which Consul was reinstalled" in docs/guides/migrated-hosts.md.\
                     """
                             .formatted(errorPrefix, agent.client().agent(), SUMMARY_PATH));
         }
