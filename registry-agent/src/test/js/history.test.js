@@ -199,3 +199,9 @@ test('checkLabel distinguishes checks that have the default name', () => {
     assert.equal(label('_service_maintenance:web', 'Service Maintenance Mode'), '');
     assert.equal(label('', ''), '');
 });
+
+test('a change to an unknown status counts as a warning', () => {
+    for (const id of ['http', 'serfHealth']) {
+        assert.equal(describeChange(change(1, id, 'passing', 'CRITICAL')).status, 'warning');
+    }
+});

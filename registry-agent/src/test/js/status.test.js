@@ -10,6 +10,13 @@ test('the worst check determines the combined status', () => {
     assert.equal(combinedStatus([check('warning'), check('critical')]), 'critical');
 });
 
+test('an unknown status of a check counts as a warning', () => {
+    for (const status of ['unknown', 'CRITICAL', 'maintenance']) {
+        assert.equal(combinedStatus([check('passing'), check(status)]), 'warning');
+        assert.equal(combinedStatus([check(status), check('critical')]), 'critical');
+    }
+});
+
 test('maintenance takes precedence over failed checks', () => {
     for (const id of ['_node_maintenance', '_service_maintenance:web']) {
         assert.equal(combinedStatus([check('critical'), check('critical', id)]), 'maintenance');

@@ -4701,7 +4701,7 @@ components:
           type: string
           enum: [removed_with_node, removed_while_critical, never_passed, dismissed, expired]
           description: The reason for the removal of an instance or for the state of a service. Omitted if none of these reasons applies.
-    CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
+    CheckStatus: {type: string, description: 'The status of a health check. In the catalog, a check can also have any other string, which counts as a warning.', enum: [passing, warning, critical]}
     ServiceEntry:
       type: object
       description: A service instance together with its node. The entry includes the health checks of both the instance and the node.

@@ -7,6 +7,7 @@ import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.server.state.Keys;
 
 /**
  * Helpers that assign check IDs and names. A definition that omits them gets the same defaults as
@@ -81,7 +82,7 @@ public final class CheckIds {
      */
     static void requireUnreserved(String id) {
         if (HealthCheck.isBuiltInNodeCheck(id)
-                || HealthCheck.isMaintenance(LocalTables.group(id))) {
+                || HealthCheck.isMaintenance(Keys.fold(id))) {
             throw ApiException.badRequest(
                     "Invalid check: Check ID \"%s\" is reserved for built-in checks: use another ID",
                     id);

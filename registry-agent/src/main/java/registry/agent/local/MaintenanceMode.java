@@ -20,7 +20,10 @@ final class MaintenanceMode {
 
     private MaintenanceMode() {}
 
-    /** Implements {@link LocalState#setMaintenance}. Returns null if nothing has changed. */
+    /**
+     * Implements {@link LocalState#setMaintenance} as an edit for {@link LocalChecks#change}, which holds the lock of
+     * the tables. Returns null if nothing has changed.
+     */
     static @Nullable ChangeSet set(
             LocalTables tables,
             LocalMemory memory,
@@ -28,29 +31,27 @@ final class MaintenanceMode {
             String serviceId,
             boolean enable,
             String reason) {
-        synchronized (tables) {
-            LocalService service = tables.serviceEntry(serviceId);
-            if (service == null && !serviceId.isEmpty()) {
-                throw ApiException.notFound("No service registered with ID \"" + serviceId + "\"");
-            }
-            Permission permission = tables.writePermission(serviceId);
-            authority.require(permission, service == null ? permission.name() : serviceId);
-            CheckDefinition check =
-                    definition(service == null ? "" : service.definition.id(), reason);
-            LocalCheck existing = tables.checkEntry(check.id());
-            if (!enable) {
-                return existing == null ? null : tables.removeCheck(authority, check.id());
-            }
-            if (existing != null && existing.source == Source.MAINTENANCE) {
-                return null;
-            }
-            Runnable admission =
-                    () -> {
-                        FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
-                        memory.admitMaintenance(check);
-                    };
-            return tables.putCheck(new Registrant(authority, Source.MAINTENANCE, admission), check);
+        LocalService service = tables.serviceEntry(serviceId);
+        if (service == null && !serviceId.isEmpty()) {
+            throw ApiException.notFound("No service registered with ID \"" + serviceId + "\"");
         }
+        Permission permission = tables.writePermission(serviceId);
+        authority.require(permission, service == null ? permission.name() : serviceId);
+        CheckDefinition check =
+                definition(service == null ? "" : service.definition.id(), reason);
+        LocalCheck existing = tables.checkEntry(check.id());
+        if (!enable) {
+            return existing == null ? null : tables.removeCheck(authority, check.id());
+        }
+        if (existing != null && existing.source == Source.MAINTENANCE) {
+            return null;
+        }
+        Runnable admission =
+                () -> {
+                    FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
+                    memory.admitMaintenance(check);
+                };
+        return tables.putCheck(new Registrant(authority, Source.MAINTENANCE, admission), check);
     }
 
     /**

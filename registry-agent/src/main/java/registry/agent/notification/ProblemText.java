@@ -9,6 +9,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Cause;
@@ -121,7 +122,7 @@ record ProblemText(String title, String detail, String advice, @Nullable Instant
                 || id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
             return "in maintenance";
         }
-        boolean isWarning = check.status().equals(HealthCheck.WARNING);
+        boolean isWarning = CheckStatus.countedAs(check.status()) == CheckStatus.WARNING;
         return cause(
                 check.output(),
                 "check \"" + check.name() + (isWarning ? "\" reports a warning" : "\" failed"));

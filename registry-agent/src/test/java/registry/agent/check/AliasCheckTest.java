@@ -1,6 +1,8 @@
 package registry.agent.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.WARNING;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -30,7 +32,7 @@ class AliasCheckTest {
         assertThat(evaluate("n", "web", List.of(warning, passing), true))
                 .isEqualTo(CheckResult.warning("Aliased check \"name\" failing: out"));
         assertThat(evaluate("n", "web", List.of(warning, critical, warning), true).status())
-                .isEqualTo("critical");
+                .isEqualTo(CRITICAL);
         assertThat(
                         evaluate(
                                         "n",
@@ -38,7 +40,7 @@ class AliasCheckTest {
                                         List.of(check("web", "critical"), check("", "warning")),
                                         true)
                                 .status())
-                .isEqualTo("warning");
+                .isEqualTo(WARNING);
     }
 
     private static HealthCheck check(String service, String status) {

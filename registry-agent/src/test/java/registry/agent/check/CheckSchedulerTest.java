@@ -3,6 +3,8 @@ package registry.agent.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 import static registry.testsupport.Waits.WAKEUP_SECONDS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
@@ -22,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.local.FakeServers;
+import registry.api.CheckStatus;
 import registry.api.json.Json;
 import registry.common.tls.TlsFiles;
 
@@ -41,14 +44,14 @@ class CheckSchedulerTest {
     }
 
     private CheckScheduler.Job start(
-            CheckDefinition check, String status, Consumer<CheckResult> listener) {
+            CheckDefinition check, CheckStatus status, Consumer<CheckResult> listener) {
         jobs.add(scheduler.start(check, () -> status, false, servers, listener));
         return jobs.getLast();
     }
 
     @Test
     void runsCheckPromptlyAndRepeatedly() throws Exception {
-        start(Checks.script("a", Duration.ofMillis(100), "echo hi"), "critical", results::add);
+        start(Checks.script("a", Duration.ofMillis(100), "echo hi"), CRITICAL, results::add);
         for (int run = 0; run < 3; run++) {
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.passing("hi\n"));
@@ -58,7 +61,7 @@ class CheckSchedulerTest {
     @Test
     void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
-                start(Checks.script("a", MINUTE, "true"), "critical", results::add);
+                start(Checks.script("a", MINUTE, "true"), CRITICAL, results::add);
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -71,7 +74,7 @@ class CheckSchedulerTest {
         job.complete(
                 start(
                         Checks.script("a", MINUTE, "true"),
-                        "critical",
+                        CRITICAL,
                         result -> {
                             if (results.isEmpty()) {
                                 job.join().runNow();
@@ -118,7 +121,7 @@ class CheckSchedulerTest {
     @Test
     void reportsResultOnlyAfterThresholdIsReached() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
-        CheckScheduler.Job job = start(countingCheck(exit, 3, 0, 2), "critical", results::add);
+        CheckScheduler.Job job = start(countingCheck(exit, 3, 0, 2), CRITICAL, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -134,7 +137,7 @@ class CheckSchedulerTest {
     @Test
     void reportsWarningBeforeCriticalThreshold() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
-        CheckScheduler.Job job = start(countingCheck(exit, 0, 2, 3), "passing", results::add);
+        CheckScheduler.Job job = start(countingCheck(exit, 0, 2, 3), PASSING, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
@@ -166,7 +169,7 @@ class CheckSchedulerTest {
         CheckScheduler.Job job =
                 start(
                         Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"),
-                        "critical",
+                        CRITICAL,
                         results::add);
         awaitWakeUp().until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
@@ -198,7 +201,7 @@ class CheckSchedulerTest {
 
         jobs.add(
                 scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
-                        .start(definition, () -> "critical", false, servers, results::add));
+                        .start(definition, () -> CRITICAL, false, servers, results::add));
 
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }
@@ -220,11 +223,11 @@ class CheckSchedulerTest {
                 Checks.check("a", check -> check.put("Broken", thrown).put("Interval", "1m"));
         CheckScheduler.Job job =
                 scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
-                        .start(definition, () -> "critical", false, servers, results::add);
+                        .start(definition, () -> CRITICAL, false, servers, results::add);
 
         for (int run = 0; run < 2; run++) {
             CheckResult result = results.poll(WAKEUP_SECONDS, SECONDS);
-            assertThat(result.status()).isEqualTo("critical");
+            assertThat(result.status()).isEqualTo(CRITICAL);
             assertThat(result.output()).startsWith("Check failed unexpectedly").endsWith(thrown);
             job.runNow();
         }

@@ -2,6 +2,7 @@ package registry.agent.check;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.api.CheckStatus.CRITICAL;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -118,8 +119,8 @@ class DockerCheckTest {
     @Test
     void stoppedOrMissingContainerIsCritical() throws Exception {
         CheckResult stopped = run("stopped");
-        assertThat(stopped.status()).isEqualTo("critical");
+        assertThat(stopped.status()).isEqualTo(CRITICAL);
         assertThat(stopped.output()).contains("409", "is not running");
-        assertThat(run("gone").status()).isEqualTo("critical");
+        assertThat(run("gone").status()).isEqualTo(CRITICAL);
     }
 }

@@ -3,6 +3,8 @@ package registry.agent.check;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.argumentSet;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -75,7 +77,7 @@ class GrpcCheckTest {
 
         CheckResult result = check(address + "/web");
 
-        assertThat(result.status()).isEqualTo(status);
+        assertThat(result.status()).hasToString(status);
         assertThat(result.output()).contains(expectedOutput).contains(address + "/web");
         assertThat(received).endsWith("\n\u0003web");
     }
@@ -165,7 +167,7 @@ class GrpcCheckTest {
 
         CheckResult result = check(address);
 
-        assertThat(result.status()).isEqualTo("critical");
+        assertThat(result.status()).isEqualTo(CRITICAL);
         assertThat(result.output()).contains(reason);
     }
 
@@ -196,7 +198,7 @@ class GrpcCheckTest {
         assertThat(ping()).isEqualTo(CheckResult.passing("HTTP2 ping was successful"));
 
         serve(SETTINGS + goAway(0, 0) + frame(6, 1, 0, PING));
-        assertThat(ping().status()).as("after a graceful GOAWAY").isEqualTo("passing");
+        assertThat(ping().status()).as("after a graceful GOAWAY").isEqualTo(PASSING);
 
         serve(SETTINGS + goAway(0, 1));
         assertThat(ping().output()).startsWith("HTTP2 ping failed: ");

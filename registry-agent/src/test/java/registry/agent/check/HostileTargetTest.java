@@ -3,6 +3,7 @@ package registry.agent.check;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.api.CheckStatus.PASSING;
 
 import java.io.IOException;
 import java.io.OutputStream;
@@ -140,7 +141,7 @@ final class HostileTargetTest {
 
         await().until(run::isDone);
 
-        assertThat(run.get().status()).isEqualTo(flood.status);
+        assertThat(run.get().status()).hasToString(flood.status);
     }
 
     /** A slow host only increases the time, so this lower bound cannot fail by chance. */
@@ -150,7 +151,7 @@ final class HostileTargetTest {
         long startNanos = System.nanoTime();
 
         for (var run : Stream.generate(() -> start(check, NO_TIMEOUT)).limit(8).toList()) {
-            assertThat(run.get().status()).isEqualTo("passing");
+            assertThat(run.get().status()).isEqualTo(PASSING);
         }
 
         assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
@@ -177,7 +178,7 @@ final class HostileTargetTest {
         }
 
         for (FutureTask<CheckResult> run : runs) {
-            assertThat(run.get().status()).isEqualTo("passing");
+            assertThat(run.get().status()).isEqualTo(PASSING);
             assertThat(run.get().output()).endsWith("xthe end");
         }
     }
@@ -203,7 +204,7 @@ final class HostileTargetTest {
                 results.add(run.get());
             }
             assertThat(results.subList(4, results.size()))
-                    .allMatch(result -> result.status().equals("passing"))
+                    .allMatch(result -> result.status() == PASSING)
                     .allMatch(result -> result.output().endsWith("xxx"));
         });
     }

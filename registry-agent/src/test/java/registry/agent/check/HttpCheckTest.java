@@ -3,6 +3,8 @@ package registry.agent.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -127,7 +129,7 @@ class HttpCheckTest {
         "500,critical"
     })
     void statusCodeDeterminesResult(int code, String status) throws Exception {
-        assertThat(get(base + "/status/" + code).status()).isEqualTo(status);
+        assertThat(get(base + "/status/" + code).status()).hasToString(status);
     }
 
     @ParameterizedTest
@@ -182,10 +184,10 @@ class HttpCheckTest {
 
     @Test
     void followsAtMostTenRedirects() throws Exception {
-        assertThat(get(base + "/to/9").status()).isEqualTo("passing");
+        assertThat(get(base + "/to/9").status()).isEqualTo(PASSING);
 
         CheckResult tooMany = get(base + "/to/10");
-        assertThat(tooMany.status()).isEqualTo("critical");
+        assertThat(tooMany.status()).isEqualTo(CRITICAL);
         assertThat(tooMany.output()).endsWith("stopped after 10 redirects");
     }
 
@@ -334,7 +336,7 @@ class HttpCheckTest {
                     });
             port = String.valueOf(raw.getLocalPort());
 
-            assertThat(get(url.replace("PORT", port)).status()).isEqualTo("passing");
+            assertThat(get(url.replace("PORT", port)).status()).isEqualTo(PASSING);
         }
         String[] line = sent.replace("PORT", port).split(" ");
         assertThat(request.get().split("\r\n"))
@@ -446,7 +448,7 @@ class HttpCheckTest {
                                     false)
                             .run(Checks.context(VERIFY, Duration.ofMillis(500), 4096));
 
-            assertThat(result.status()).isEqualTo("passing");
+            assertThat(result.status()).isEqualTo(PASSING);
             assertThat(result.output()).contains("200 OK Output: xx");
             assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
                     .isLessThan(Duration.ofSeconds(3));
@@ -563,7 +565,7 @@ class HttpCheckTest {
         try {
             String url = "https://127.0.0.1:" + tls.getAddress().getPort() + "/";
 
-            assertThat(get(url).status()).isEqualTo("critical");
+            assertThat(get(url).status()).isEqualTo(CRITICAL);
             assertThat(
                             new HttpCheck(url, "", Map.of(), "", false)
                                     .run(Checks.context(SKIP_VERIFY, Duration.ofSeconds(5), 4096)))

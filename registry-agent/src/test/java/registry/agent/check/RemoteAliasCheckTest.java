@@ -2,6 +2,8 @@ package registry.agent.check;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 import static registry.testsupport.Waits.WAKEUP_SECONDS;
 
 import java.time.Duration;
@@ -36,7 +38,7 @@ class RemoteAliasCheckTest {
         CheckScheduler.Job job =
                 scheduler.start(
                         Checks.alias("al", "n2", "web"),
-                        () -> "critical",
+                        () -> CRITICAL,
                         false,
                         servers,
                         results::add);
@@ -68,7 +70,7 @@ class RemoteAliasCheckTest {
                 };
 
         assertThat(new RemoteAliasCheck().run(context(withoutLeader)).status())
-                .isEqualTo("passing");
+                .isEqualTo(PASSING);
     }
 
     @ParameterizedTest
@@ -92,9 +94,9 @@ class RemoteAliasCheckTest {
                 };
         Check.Context context = context(new AgentTokenClient(rotating, token::get));
         var alias = new RemoteAliasCheck();
-        assertThat(alias.run(context).status()).isEqualTo("passing");
+        assertThat(alias.run(context).status()).isEqualTo(PASSING);
 
-        assertThat(alias.run(context).status()).isEqualTo(status);
+        assertThat(alias.run(context).status()).hasToString(status);
     }
 
     @Test
@@ -106,7 +108,7 @@ class RemoteAliasCheckTest {
                     return response;
                 };
 
-        assertThat(new RemoteAliasCheck().run(context(registering)).status()).isEqualTo("critical");
+        assertThat(new RemoteAliasCheck().run(context(registering)).status()).isEqualTo(CRITICAL);
     }
 
     @ParameterizedTest
@@ -145,11 +147,11 @@ class RemoteAliasCheckTest {
                             .withIndex(minIndexes.size() == 1 ? 7 : index);
                 };
         var alias = new RemoteAliasCheck();
-        assertThat(alias.run(context(notRising)).status()).isEqualTo("passing");
+        assertThat(alias.run(context(notRising)).status()).isEqualTo(PASSING);
 
         servers.registerExternally("n2", web(), check("critical"));
 
-        assertThat(alias.run(context(notRising)).status()).isEqualTo("critical");
+        assertThat(alias.run(context(notRising)).status()).isEqualTo(CRITICAL);
         alias.run(context(notRising));
         alias.run(context(notRising));
         assertThat(minIndexes).containsExactly(0L, 7L, nextMinIndex, index);

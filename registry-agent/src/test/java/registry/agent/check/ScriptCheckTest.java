@@ -20,7 +20,7 @@ class ScriptCheckTest {
     @ParameterizedTest
     @CsvSource({"0,passing", "1,warning", "2,critical", "127,critical"})
     void exitStatusDeterminesResult(int exit, String status) throws Exception {
-        assertThat(sh("exit " + exit).status()).isEqualTo(status);
+        assertThat(sh("exit " + exit).status()).hasToString(status);
     }
 
     @ParameterizedTest

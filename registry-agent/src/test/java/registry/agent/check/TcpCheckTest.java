@@ -3,6 +3,8 @@ package registry.agent.check;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
@@ -45,7 +47,7 @@ class TcpCheckTest {
 
             assertThat(check(address))
                     .isEqualTo(CheckResult.passing("TCP connect " + address + ": Success"));
-            assertThat(check("localhost:" + server.getLocalPort()).status()).isEqualTo("passing");
+            assertThat(check("localhost:" + server.getLocalPort()).status()).isEqualTo(PASSING);
         }
     }
 
@@ -130,7 +132,7 @@ class TcpCheckTest {
                                                     Duration.ofSeconds(10),
                                                     4096))
                                     .status())
-                    .isEqualTo("critical");
+                    .isEqualTo(CRITICAL);
         }
     }
 

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.await;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
+import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -19,6 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.task.VirtualClock;
@@ -46,12 +50,12 @@ class AliasChecksTest {
         local.state.addCheck(
                 ALLOW_ALL, Checks.onService(Checks.alias("other", "", "db"), otherOwner));
 
-        for (String status : List.of("passing", "critical", "warning", "passing")) {
+        for (CheckStatus status : List.of(PASSING, CRITICAL, WARNING, PASSING)) {
             local.state.updateTtl(ALLOW_ALL, "beat", status, "");
 
-            assertThat(local.state.checks().get("other").status()).isEqualTo(status);
+            assertThat(local.state.checks().get("other").status()).isEqualTo(status.toString());
             assertThat(local.state.checks().get("one").status())
-                    .isEqualTo(otherOwner.isEmpty() ? "passing" : status);
+                    .isEqualTo(otherOwner.isEmpty() ? "passing" : status.toString());
         }
     }
 

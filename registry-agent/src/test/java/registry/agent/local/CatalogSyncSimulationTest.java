@@ -1,6 +1,8 @@
 package registry.agent.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -27,6 +29,7 @@ import registry.agent.check.Checks;
 import registry.agent.config.ServiceDefinition;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
@@ -310,7 +313,7 @@ class CatalogSyncSimulationTest {
         }
 
         private void setResult(LocalCheck check) {
-            String status = pick(List.of(HealthCheck.PASSING, HealthCheck.CRITICAL));
+            CheckStatus status = pick(List.of(PASSING, CRITICAL));
             LocalFixture.setResult(check, status, "" + version, clock);
         }
 

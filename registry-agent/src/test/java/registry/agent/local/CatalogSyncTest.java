@@ -8,6 +8,9 @@ import static registry.agent.check.CheckDefinition.MAX_HEARTBEAT_TTL;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
+import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 import static registry.testsupport.Waits.awaitWakeUp;
 
@@ -29,6 +32,7 @@ import registry.agent.check.Checks;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
@@ -128,12 +132,12 @@ class CatalogSyncTest {
                                 Checks.ttl("alive", MAX_HEARTBEAT_TTL),
                                 Checks.ttl("exempt", MAX_HEARTBEAT_TTL, "passing")));
         List<String> ids = List.of("dead", "alive", "exempt");
-        ids.forEach(id -> state.updateTtl(ALLOW_ALL, id, "passing", ""));
+        ids.forEach(id -> state.updateTtl(ALLOW_ALL, id, PASSING, ""));
         ids.forEach(this::awaitPassing);
         clock.advance(Duration.ofSeconds(10));
         Instant failure = clock.now();
         clock.advance(Duration.ofSeconds(10));
-        state.updateTtl(ALLOW_ALL, "alive", "passing", "");
+        state.updateTtl(ALLOW_ALL, "alive", PASSING, "");
 
         expireInCatalog(failure, ids);
 
@@ -141,14 +145,14 @@ class CatalogSyncTest {
         awaitPassing("exempt");
         assertThat(servers.status("n1", "dead")).isEqualTo("critical");
         assertThat(state.checks().get("dead").output()).isEqualTo(HealthCheck.OUTDATED_OUTPUT);
-        state.updateTtl(ALLOW_ALL, "dead", "passing", "");
+        state.updateTtl(ALLOW_ALL, "dead", PASSING, "");
         awaitPassing("dead");
     }
 
     @Test
     void checkThatStartsAsPassingStaysPassingAfterRestartOfFailedNode() throws Exception {
         Definitions files = files(Checks.ttl("exempt", MAX_HEARTBEAT_TTL, "passing"));
-        open(files).updateTtl(ALLOW_ALL, "exempt", "passing", "");
+        open(files).updateTtl(ALLOW_ALL, "exempt", PASSING, "");
         awaitPassing("exempt");
         local.close();
         clock.advance(Duration.ofSeconds(10));
@@ -183,7 +187,7 @@ class CatalogSyncTest {
                         .map(servers.checks("n1")::get)
                         .map(check ->
                                 ServiceMapper.withResult(
-                                        check, "critical", failure, HealthCheck.OUTDATED_OUTPUT))
+                                        check, CRITICAL, failure, HealthCheck.OUTDATED_OUTPUT))
                         .toArray(HealthCheck[]::new);
         servers.registerExternally("n1", null, outdated);
     }
@@ -268,9 +272,9 @@ class CatalogSyncTest {
     void syncsStatusBeforeTtlUpdateReturns() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL))));
         awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
-        for (String status : List.of("passing", "warning", "critical", "passing")) {
+        for (CheckStatus status : List.of(PASSING, WARNING, CRITICAL, PASSING)) {
             state.updateTtl(ALLOW_ALL, "t", status, "");
-            assertThat(servers.status("n1", "t")).isEqualTo(status);
+            assertThat(servers.status("n1", "t")).isEqualTo(status.toString());
         }
     }
 
@@ -281,7 +285,7 @@ class CatalogSyncTest {
                 open(files(service("bad", "bad"), service("good", "good", Checks.ttl("t", TTL))));
         awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
 
-        state.updateTtl(ALLOW_ALL, "t", "passing", "");
+        state.updateTtl(ALLOW_ALL, "t", PASSING, "");
         awaitWakeUp().until(() -> servers.status("n1", "t").equals("passing"));
         servers.rejectService("");
         state.addService(ALLOW_ALL, service("bad", "bad"), false);
@@ -289,8 +293,8 @@ class CatalogSyncTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"warning", "critical"})
-    void rejectedServiceKeepsItsEntryWhenANodeCheckRecovers(String status) throws Exception {
+    @CsvSource({"WARNING", "CRITICAL"})
+    void rejectedServiceKeepsItsEntryWhenANodeCheckRecovers(CheckStatus status) throws Exception {
         LocalState state = open(NO_DEFINITIONS);
         LocalFixture.await(() -> assertThat(state.nameProblem()).isEmpty());
         state.addCheck(ALLOW_ALL, Checks.ttl("load", TTL, "passing"));
@@ -300,13 +304,13 @@ class CatalogSyncTest {
         state.updateTtl(ALLOW_ALL, "load", status, "");
         state.updateTtl(ALLOW_ALL, "t", status, "");
 
-        state.updateTtl(ALLOW_ALL, "load", "passing", "");
+        state.updateTtl(ALLOW_ALL, "load", PASSING, "");
 
         assertThat(servers.status("n1", "load")).isEqualTo("passing");
         assertThat(servers.services("n1")).containsKey("web");
         servers.rejectService("");
         state.addService(ALLOW_ALL, service("web", "web"), false);
-        assertThat(servers.status("n1", "t")).isEqualTo(status);
+        assertThat(servers.status("n1", "t")).isEqualTo(status.toString());
     }
 
     @Test
@@ -430,7 +434,7 @@ class CatalogSyncTest {
         awaitWakeUp().until(() -> servers.status("n1", "t").equals("passing"));
         servers.denyNodeUpdates();
         servers.registerExternally("n1", instance("web", List.of()));
-        state.updateTtl(ALLOW_ALL, "t", "critical", "");
+        state.updateTtl(ALLOW_ALL, "t", CRITICAL, "");
         assertThat(servers.status("n1", "t")).isEqualTo("critical");
     }
 
@@ -502,13 +506,13 @@ class CatalogSyncTest {
     void pushesNothingWhenStateIsUnchanged() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
         awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
-        state.updateTtl(ALLOW_ALL, "t", "passing", "");
+        state.updateTtl(ALLOW_ALL, "t", PASSING, "");
         // The first sync pushes the node concurrently with the service. Registering a node-level
         // check waits for that push, so that it is not counted below.
         state.addCheck(ALLOW_ALL, Checks.ttl("node", TTL));
         long before = servers.callCount();
         for (int i = 0; i < 50; i++) {
-            state.updateTtl(ALLOW_ALL, "t", "passing", "");
+            state.updateTtl(ALLOW_ALL, "t", PASSING, "");
             servers.registerExternally("n2", instance("noise" + i, List.of()));
         }
 

@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
+import static registry.api.CheckStatus.WARNING;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -28,6 +31,7 @@ import registry.agent.check.Checks;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.local.LocalCheck.Origin;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.common.task.VirtualClock;
 import registry.server.storage.NodeStore;
@@ -86,13 +90,13 @@ class CheckLifecycleTest {
     @ParameterizedTest
     @CsvSource({"-1, passing", "1, critical"})
     void restoredAndRedefinedCheckAdoptsOnlyANewerFailure(int offsetSeconds, String expected) {
-        report("passing", "");
+        report(PASSING, "");
         restart(NO_DEFINITIONS);
         register(Checks.ttl("app", TTL.multipliedBy(2)));
 
         Instant failed = clock.now().plusSeconds(offsetSeconds);
         checks.restoreFailures(
-                List.of(ServiceMapper.withResult(view("app"), "critical", failed, "")));
+                List.of(ServiceMapper.withResult(view("app"), CRITICAL, failed, "")));
 
         assertThat(view("app").status()).isEqualTo(expected);
     }
@@ -103,13 +107,13 @@ class CheckLifecycleTest {
         remove();
 
         assertThat(check.start(() -> {})).isFalse();
-        assertThat(check.updateStatus("passing", "", Origin.RUN, clock)).isNull();
+        assertThat(check.updateStatus(PASSING, "", Origin.RUN, clock)).isNull();
     }
 
     @Test
     void expiryIsIgnoredIfAnUpdateHasOvertakenIt() {
         // This task runs between the TTL's timer and the task that reports the expiry.
-        clock.after(TTL, () -> report("passing", ""));
+        clock.after(TTL, () -> report(PASSING, ""));
 
         clock.advance(TTL);
 
@@ -119,7 +123,7 @@ class CheckLifecycleTest {
     @Test
     void storesADeadlineOnlyForATtlCheck() {
         register(Checks.alias("alias", "", "web"));
-        report("passing", "");
+        report(PASSING, "");
 
         var results = store.load().results();
         assertThat(results.get("alias").deadlineMillis()).isZero();
@@ -128,11 +132,11 @@ class CheckLifecycleTest {
 
     @Test
     void defersEveryOutputChangeWithOneTimer() {
-        report("passing", "0");
+        report(PASSING, "0");
         for (int round = 1; round <= 20; round++) {
             String previous = outputToSync();
-            report("passing", "superseded");
-            report("passing", "" + round);
+            report(PASSING, "superseded");
+            report(PASSING, "" + round);
 
             Duration waited = Duration.ZERO;
             while (outputToSync().equals(previous) && waited.compareTo(MAX_DEFERRAL) < 0) {
@@ -146,11 +150,11 @@ class CheckLifecycleTest {
 
     @Test
     void pushesDeferredOutputBeforeTheNextFullSync() {
-        report("passing", "first");
+        report(PASSING, "first");
         sync.start(_ -> {}, _ -> {});
         clock.advance(ofSeconds(30));
 
-        report("passing", "second");
+        report(PASSING, "second");
         clock.advance(MAX_DEFERRAL.plusSeconds(5));
 
         assertThat(catalog.checks()).extracting(HealthCheck::output).containsExactly("second");
@@ -160,16 +164,16 @@ class CheckLifecycleTest {
     void defersNothingWithoutAnUpdateInterval() {
         stop();
         start(LocalFixture.config(Duration.ZERO).checks(), NO_DEFINITIONS);
-        report("passing", "first");
-        report("passing", "second");
+        report(PASSING, "first");
+        report(PASSING, "second");
 
         assertThat(outputToSync()).isEqualTo("second");
     }
 
     @Test
     void stopCancelsTheDeferredSync() {
-        report("passing", "first");
-        report("passing", "second");
+        report(PASSING, "first");
+        report(PASSING, "second");
 
         checks.stopAll();
         clock.advance(MAX_DEFERRAL);
@@ -180,35 +184,35 @@ class CheckLifecycleTest {
     @Test
     void chargesDeferredOutputUntilItIsReleased() {
         register(Checks.ttl("other", TTL));
-        report("passing", longOutput(300));
-        report("passing", longOutput(300));
-        assertRoom("other", "passing", 700);
-        assertRoom("app", "passing", 700);
-        assertRoom("app", "warning", MAX_EXCESS_CHARS);
+        report(PASSING, longOutput(300));
+        report(PASSING, longOutput(300));
+        assertRoom("other", PASSING, 700);
+        assertRoom("app", PASSING, 700);
+        assertRoom("app", WARNING, MAX_EXCESS_CHARS);
 
-        report("passing", longOutput(200));
-        assertRoom("other", "passing", 500);
+        report(PASSING, longOutput(200));
+        assertRoom("other", PASSING, 500);
 
         clock.advance(MAX_DEFERRAL);
-        assertRoom("other", "passing", 800);
+        assertRoom("other", PASSING, 800);
 
         remove();
-        assertRoom("other", "passing", MAX_EXCESS_CHARS);
+        assertRoom("other", PASSING, MAX_EXCESS_CHARS);
     }
 
     @Test
     void unchangedOutputNeedsNoRoom() {
-        report("passing", longOutput(MAX_EXCESS_CHARS));
-        report("passing", longOutput(MAX_EXCESS_CHARS));
+        report(PASSING, longOutput(MAX_EXCESS_CHARS));
+        report(PASSING, longOutput(MAX_EXCESS_CHARS));
 
         assertThat(view("app").output()).isEqualTo(longOutput(MAX_EXCESS_CHARS));
     }
 
     @ParameterizedTest
-    @CsvSource({"passing, '', true", "critical, '', false", "passing, web, false"})
+    @CsvSource({"PASSING, '', true", "CRITICAL, '', false", "PASSING, web, false"})
     void adoptsTheCatalogsTimeOnlyForTheSameStatusAndOwner(
-            String status, String owner, boolean adopts) {
-        report("passing", "");
+            CheckStatus status, String owner, boolean adopts) {
+        report(PASSING, "");
         Instant since = clock.now().plusSeconds(1);
         HealthCheck listed =
                 ServiceMapper.withResult(view("app"), status, since, "")
@@ -235,7 +239,7 @@ class CheckLifecycleTest {
         assertThat(view("ping").serviceTags()).containsExactly("new");
     }
 
-    private void assertRoom(String id, String status, int excessChars) {
+    private void assertRoom(String id, CheckStatus status, int excessChars) {
         LocalCheck check = tables.checkEntry(id);
         assertThat(memory.checkOutputFits(check, status, longOutput(excessChars))).isTrue();
         assertThat(memory.checkOutputFits(check, status, longOutput(excessChars + 1))).isFalse();
@@ -253,7 +257,7 @@ class CheckLifecycleTest {
         checks.change(() -> tables.removeCheck(CLIENT.authority(), "app"));
     }
 
-    private void report(String status, String output) {
+    private void report(CheckStatus status, String output) {
         checks.updateTtl(CLIENT.authority(), "app", new CheckResult(status, output));
     }
 

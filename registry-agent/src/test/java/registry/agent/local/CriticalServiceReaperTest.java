@@ -5,6 +5,8 @@ import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.await;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 
 import java.nio.file.Path;
@@ -19,6 +21,7 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.common.task.VirtualClock;
 
@@ -81,7 +84,7 @@ class CriticalServiceReaperTest {
     @ValueSource(booleans = {false, true})
     void registrationOfItsTargetKeepsThePeriodOfAnAlias(boolean isRedefined) {
         register(service("web", "web", Checks.ttl("beat", TTL)));
-        report("critical");
+        report(CRITICAL);
         register(PROXY);
         clock.advance(PERIOD.minus(MINUTE));
 
@@ -107,14 +110,14 @@ class CriticalServiceReaperTest {
     @ValueSource(booleans = {false, true})
     void restoredFailureOfItsTargetStartsNoPeriodForAnAlias(boolean isRedefined) throws Exception {
         register(WEB);
-        report("critical");
+        report(CRITICAL);
         register(PROXY);
         local.restart(NO_DEFINITIONS);
         Duration ttl = TTL.plusSeconds(isRedefined ? 1 : 0);
         register(service("web", "web", Checks.reaped("beat", ttl, PERIOD)));
         clock.advance(PERIOD.plus(MINUTE));
 
-        report("critical");
+        report(CRITICAL);
 
         assertRemovedAfter(PERIOD, "web", "proxy");
     }
@@ -122,7 +125,7 @@ class CriticalServiceReaperTest {
     @Test
     void reloadKeepsThePeriodAndBringsBackARemovedService() {
         local.state.reload(files(WEB));
-        report("critical");
+        report(CRITICAL);
         clock.advance(MINUTE);
 
         Definitions edited = files(service("web", "web", BEAT, Checks.ttl("other", TTL)));
@@ -136,11 +139,11 @@ class CriticalServiceReaperTest {
     @Test
     void restoredFailureStartsNoPeriodButTheNextOneDoes() throws Exception {
         register(WEB);
-        report("critical");
+        report(CRITICAL);
         local.restart(NO_DEFINITIONS);
         clock.advance(PERIOD.plus(MINUTE));
 
-        report("critical");
+        report(CRITICAL);
 
         assertRemovedAfter(PERIOD, "web");
     }
@@ -160,7 +163,7 @@ class CriticalServiceReaperTest {
     void outdatedResultStartsNoPeriodButTheEndOfTheTtlDoes(String cause) throws Exception {
         Duration ttl = CheckDefinition.MAX_HEARTBEAT_TTL;
         register(service("web", "web", Checks.reaped("beat", ttl, PERIOD)));
-        report("passing");
+        report(PASSING);
         register(PROXY);
         clock.advance(Duration.ofSeconds(1));
 
@@ -183,7 +186,7 @@ class CriticalServiceReaperTest {
                         null,
                         ServiceMapper.withResult(
                                 servers.checks("n1").get("beat"),
-                                "critical",
+                                CRITICAL,
                                 clock.now(),
                                 HealthCheck.OUTDATED_OUTPUT));
             }
@@ -197,7 +200,7 @@ class CriticalServiceReaperTest {
         local.state.addService(ALLOW_ALL, service, false);
     }
 
-    private void report(String status) {
+    private void report(CheckStatus status) {
         local.state.updateTtl(ALLOW_ALL, "beat", status, "");
     }
 

@@ -6,6 +6,8 @@ import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.await;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.PASSING;
+import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 
 import java.nio.file.Path;
@@ -22,6 +24,7 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.api.Weights;
@@ -48,7 +51,7 @@ class DefinitionLoaderTest {
     void restoresRemovedAndReplacedChecksAndLeavesTheRestAlone(String how) throws Exception {
         Definitions files = files(service("web", "web", ttl("gone"), ttl("other"), ttl("kept")));
         local.state.reload(files);
-        report("kept", "passing");
+        report("kept", PASSING);
         local.state.removeCheck(ALLOW_ALL, "gone");
         local.state.addCheck(ALLOW_ALL, Checks.onService(noted("other", "API"), "web"));
 
@@ -73,7 +76,7 @@ class DefinitionLoaderTest {
     @ValueSource(strings = {"reload", "restart"})
     void movedCheckKeepsItsIdButNotItsResult(String how) throws Exception {
         local.state.reload(files(ttl("beat")));
-        report("beat", "passing");
+        report("beat", PASSING);
 
         apply(how, files(service("web", "web", ttl("beat"))));
 
@@ -84,8 +87,8 @@ class DefinitionLoaderTest {
     @ValueSource(strings = {"reload", "restart"})
     void editedCheckDoesNotTakeTheResultOfAnEqualCheckThatStays(String how) throws Exception {
         local.state.reload(files(service("web", "web", noted("", "a"), noted("", "b"))));
-        report("service:web:1", "warning");
-        report("service:web:2", "passing");
+        report("service:web:1", WARNING);
+        report("service:web:2", PASSING);
 
         apply(how, files(service("web", "web", noted("", "a"), noted("", "a"))));
 
@@ -97,7 +100,7 @@ class DefinitionLoaderTest {
         ServiceDefinition web = service("web", "web", ttl("port"));
         Definitions both = files(service("api", "api", ttl("port")), web);
         local.state.reload(files(web));
-        report("port", "passing");
+        report("port", PASSING);
         local.state.reload(both);
 
         local.restart(both);
@@ -109,9 +112,9 @@ class DefinitionLoaderTest {
     @ValueSource(strings = {"reload", "restart", "API"})
     void failureFollowsACheckWhoseGeneratedIdShifts(String how) throws Exception {
         apply(how, files(service("web", "web", noted("", "a"), noted("", "b"), noted("", "c"))));
-        report("service:web:1", "passing");
-        report("service:web:2", "passing");
-        report("service:web:3", "warning");
+        report("service:web:1", PASSING);
+        report("service:web:2", PASSING);
+        report("service:web:3", WARNING);
 
         apply(how, files(service("web", "web", noted("", "b"), noted("", "c"))));
 
@@ -127,7 +130,7 @@ class DefinitionLoaderTest {
     void serviceWithAnotherNameAndTokenInheritsNothing(String how) throws Exception {
         local.state.reload(
                 files(service("id", "old").with("first", List.of(ttl("t")), Weights.DEFAULT)));
-        report("t", "passing");
+        report("t", PASSING);
         local.state.addCheck(ALLOW_ALL, Checks.onService(ttl("planted"), "id"));
         Definitions files =
                 files(service("id", "new").with("second", List.of(ttl("t")), Weights.DEFAULT));
@@ -190,13 +193,13 @@ class DefinitionLoaderTest {
                         List.of(Checks.onService(noted("t", "last"), "web")),
                         List.of());
         local.state.reload(files);
-        report("t", "passing");
+        report("t", PASSING);
         clock.advance(TTL.minusSeconds(1));
         long before = servers.callCount();
 
         local.state.reload(files);
         // This push follows any push of the reload.
-        report("t", "warning");
+        report("t", WARNING);
 
         assertThat(servers.callCount()).isEqualTo(before + 1);
         assertThat(servers.registrations().getLast().service()).isNull();
@@ -209,10 +212,10 @@ class DefinitionLoaderTest {
     @Test
     void shortenedTtlAppliesAcrossARestart() throws Exception {
         local.state.reload(files(ttl("t")));
-        report("t", "passing");
+        report("t", PASSING);
         Definitions shortened = files(Checks.ttl("t", Duration.ofSeconds(10)));
         local.state.reload(shortened);
-        report("t", "passing");
+        report("t", PASSING);
         local.state.close();
         clock.advance(Duration.ofMinutes(1));
 
@@ -243,7 +246,7 @@ class DefinitionLoaderTest {
         }
     }
 
-    private void report(String checkId, String status) {
+    private void report(String checkId, CheckStatus status) {
         local.state.updateTtl(ALLOW_ALL, checkId, status, "");
     }
 

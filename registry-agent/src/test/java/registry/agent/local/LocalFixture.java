@@ -21,6 +21,7 @@ import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.config.ServiceDefinition;
+import registry.api.CheckStatus;
 import registry.api.Node;
 import registry.api.Weights;
 import registry.api.duration.GoDuration;
@@ -152,7 +153,7 @@ final class LocalFixture implements AutoCloseable {
     }
 
     /** Sets a result without deferring its output. Even an unchanged status gets a new time. */
-    static void setResult(LocalCheck check, String status, String output, Clock clock) {
+    static void setResult(LocalCheck check, CheckStatus status, String output, Clock clock) {
         check.restoreResult(new LocalStore.Result(status, output, clock.millis(), 0));
         check.mergeFromCatalog(check.view().with(c -> c.since = clock.now()));
     }

@@ -5,16 +5,21 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
+import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 import static registry.testsupport.Waits.WAIT_MILLIS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
@@ -25,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
 import registry.agent.config.AgentConfig.Definitions;
@@ -234,8 +240,8 @@ class LocalStateTest {
             CheckDefinition alone = Checks.onService(Checks.ttl("alone", TTL), "web");
             state.reload(files(web));
             state.addCheck(ALLOW_ALL, alone);
-            state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
-            state.updateTtl(ALLOW_ALL, "alone", "warning", "hm");
+            state.updateTtl(ALLOW_ALL, "t", PASSING, "fine");
+            state.updateTtl(ALLOW_ALL, "alone", WARNING, "hm");
             clock.advance(Duration.ofSeconds(1));
             server.accept().close();
             awaitWakeUp().until(() -> status("open").equals("passing"));
@@ -259,7 +265,7 @@ class LocalStateTest {
     @Test
     void redefinedCheckKeepsStateUntilNextResult() {
         add(service("web", "web", Checks.ttl("a", TTL)));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "fine");
         add(service("web", "web", Checks.ttl("a", TTL.plusSeconds(1))));
 
         assertThat(status("a")).isEqualTo("passing");
@@ -278,7 +284,7 @@ class LocalStateTest {
 
         // Two checks were defined with the ID "ping", so a TTL update for that ID applies to both.
         // Otherwise "ping@b" would expire even though its application sends updates.
-        state.updateTtl(ALLOW_ALL, "ping", "passing", "");
+        state.updateTtl(ALLOW_ALL, "ping", PASSING, "");
         assertThat(state.checks().get("ping").status()).isEqualTo("passing");
         assertThat(state.checks().get("ping@b").status()).isEqualTo("passing");
 
@@ -299,7 +305,7 @@ class LocalStateTest {
         CheckDefinition b = Checks.onService(ttl("alive"), "b");
         var services = List.of(service("a", "a"), service("b", "b"));
         state.reload(new Definitions(services, List.of(a, b), List.of()));
-        state.updateTtl(ALLOW_ALL, "alive", "passing", "");
+        state.updateTtl(ALLOW_ALL, "alive", PASSING, "");
         state.reload(new Definitions(services, List.of(a, b), List.of()));
         assertThat(state.checks()).containsOnlyKeys("alive", "alive@b");
         assertThat(state.checks().values()).allMatch(check -> check.status().equals("passing"));
@@ -346,7 +352,7 @@ class LocalStateTest {
     @Test
     void syncsStatusChangeImmediately() {
         add(service("web", "web", Checks.ttl("a", TTL)));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "fine");
 
         awaitWakeUp().until(() -> servers.status("n1", "a").equals("passing"));
         assertThat(servers.checks("n1").get("a").output()).isEqualTo("fine");
@@ -356,11 +362,11 @@ class LocalStateTest {
     void defersSyncWhenOnlyOutputChanges() {
         awaitNodeRegistration();
         add(service("web", "web", Checks.ttl("a", Duration.ofHours(1), "passing")));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "one");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "one");
         // The first output of a check is synced immediately. Only later changes are deferred.
         awaitWakeUp().until(() -> servers.checks("n1").get("a").output().equals("one"));
         long before = servers.callCount();
-        state.updateTtl(ALLOW_ALL, "a", "passing", "two");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "two");
         clock.advance(Duration.ofSeconds(140));
         assertThat(servers.callCount()).isEqualTo(before);
         assertThat(state.checks().get("a").output()).isEqualTo("two");
@@ -372,15 +378,15 @@ class LocalStateTest {
     @Test
     void truncatesLongOutput() {
         state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "x".repeat(5000));
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "x".repeat(5000));
         assertThat(state.checks().get("a").output())
                 .hasSize(4130)
                 .endsWith("x ... (captured 4096 of 5000 bytes)");
 
         state.addCheck(ALLOW_ALL, Checks.sized("b", TTL, 5));
-        state.updateTtl(ALLOW_ALL, "b", "passing", "ab€cd");
+        state.updateTtl(ALLOW_ALL, "b", PASSING, "ab€cd");
         assertThat(state.checks().get("b").output()).isEqualTo("ab€ ... (captured 5 of 7 bytes)");
-        state.updateTtl(ALLOW_ALL, "b", "passing", "abc€d");
+        state.updateTtl(ALLOW_ALL, "b", PASSING, "abc€d");
         assertThat(state.checks().get("b").output()).isEqualTo("abc ... (captured 5 of 7 bytes)");
     }
 
@@ -388,7 +394,7 @@ class LocalStateTest {
     void discardsOutputWhenConfigured() {
         state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
         state.discardCheckOutput(true);
-        state.updateTtl(ALLOW_ALL, "a", "passing", "noise");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "noise");
 
         assertThat(state.checks().get("a").output()).isEmpty();
     }
@@ -396,9 +402,9 @@ class LocalStateTest {
     @Test
     void expiredTtlCheckTurnsCriticalWithLastOutput() {
         state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "fine");
         clock.advance(TTL.minusMillis(1));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "fine");
         clock.advance(TTL.minusMillis(1));
         assertThat(status("a")).isEqualTo("passing");
 
@@ -452,9 +458,9 @@ class LocalStateTest {
         assertThat(state.checks().get("al").output()).isEqualTo("No checks found.");
 
         state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("alive", TTL), "db"));
-        state.updateTtl(ALLOW_ALL, "alive", "passing", "");
+        state.updateTtl(ALLOW_ALL, "alive", PASSING, "");
         assertThat(status("al")).isEqualTo("passing");
-        state.updateTtl(ALLOW_ALL, "alive", "warning", "slow");
+        state.updateTtl(ALLOW_ALL, "alive", WARNING, "slow");
         assertThat(state.checks().get("al").output())
                 .isEqualTo("Aliased check \"alive\" failing: slow");
         assertThat(status("al")).isEqualTo("warning");
@@ -498,8 +504,8 @@ class LocalStateTest {
         add(service("web", "web", Checks.ttl("a", TTL), Checks.ttl("b", TTL)));
         state.addCheck(ALLOW_ALL, Checks.ttl("node", TTL));
         state.setMaintenance(ALLOW_ALL, "web", true, "why");
-        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
-        state.updateTtl(ALLOW_ALL, "node", "warning", "hm");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "fine");
+        state.updateTtl(ALLOW_ALL, "node", WARNING, "hm");
         var services = state.services();
         var checks = state.checks();
 
@@ -542,7 +548,7 @@ class LocalStateTest {
     void restartDoesNotWriteToCatalog() throws Exception {
         awaitNodeRegistration();
         add(service("web", "web", Checks.ttl("a", TTL)));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "fine");
         awaitWakeUp().until(() -> servers.status("n1", "a").equals("passing"));
         long before = servers.callCount();
 
@@ -555,7 +561,7 @@ class LocalStateTest {
     @Test
     void marksCheckCriticalWhenTtlExpiredDuringDowntime() throws Exception {
         state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
-        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", PASSING, "fine");
         local.close();
         local = null;
         clock.advance(Duration.ofMinutes(2));
@@ -581,19 +587,41 @@ class LocalStateTest {
                     .allMatch(check -> check.output().contains("database was repaired"));
         }
 
-        state.updateTtl(ALLOW_ALL, "from-api", "passing", "");
+        state.updateTtl(ALLOW_ALL, "from-api", PASSING, "");
         open(files);
         assertThat(status("from-api")).isEqualTo("passing");
+    }
+
+    @ParameterizedTest
+    @ValueSource(bytes = {-1, 3})
+    void readsInvalidStoredStatusAsCriticalAndKeepsDefinitions(byte code) throws Exception {
+        add(service("web", "web", Checks.ttl("beat", TTL, "passing")));
+        state.updateTtl(ALLOW_ALL, "beat", PASSING, "fine");
+        local.store.flush();
+        byte[] key = "r/beat".getBytes(StandardCharsets.UTF_8);
+        byte[] row = Objects.requireNonNull(local.nodeStore.get(NodeStore.LOCAL, key));
+        row[0] = code;
+        local.nodeStore.put(NodeStore.LOCAL, key, row, false);
+
+        for (int restarts = 0; restarts < 2; restarts++) {
+            open(NO_DEFINITIONS);
+
+            assertThat(state.services()).containsOnlyKeys("web");
+            assertThat(status("beat")).isEqualTo("critical");
+        }
+        state.updateTtl(ALLOW_ALL, "beat", PASSING, "fine");
+        open(NO_DEFINITIONS);
+        assertThat(status("beat")).isEqualTo("passing");
     }
 
     @Test
     void restoresAFailureThatReachedTheCatalogButNotTheDisk() throws Exception {
         add(service("web", "web", ttl("beat")));
         state.addCheck(ALLOW_ALL, Checks.alias("alias", "", "web"));
-        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
+        state.updateTtl(ALLOW_ALL, "beat", PASSING, "");
         LocalStore.Result passing = local.store.load().results().get("beat");
         clock.advance(Duration.ofSeconds(1));
-        state.updateTtl(ALLOW_ALL, "beat", "critical", "out of memory");
+        state.updateTtl(ALLOW_ALL, "beat", CRITICAL, "out of memory");
         LocalStore.Changes lostWrite = local.store.changes();
         lostWrite.putResult("beat", passing);
         lostWrite.submit();
@@ -609,8 +637,8 @@ class LocalStateTest {
     @Test
     void discardsPassingResultsAfterAReboot() throws Exception {
         add(service("web", "web", ttl("beat"), Checks.ttl("optimist", TTL, "passing")));
-        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
-        state.updateTtl(ALLOW_ALL, "optimist", "passing", "");
+        state.updateTtl(ALLOW_ALL, "beat", PASSING, "");
+        state.updateTtl(ALLOW_ALL, "optimist", PASSING, "");
         LocalStore.Changes earlierBoot = local.store.changes();
         earlierBoot.putBootId("earlier");
         earlierBoot.submit();
@@ -627,7 +655,7 @@ class LocalStateTest {
     @Test
     void discardsPassingResultsIfTheNodeHasLeftTheCatalog() throws Exception {
         add(service("web", "web", ttl("beat")));
-        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
+        state.updateTtl(ALLOW_ALL, "beat", PASSING, "");
         local.close();
         var emptied = new FakeServers();
 
@@ -642,10 +670,10 @@ class LocalStateTest {
     @Test
     void keepsAStoredRecoveryThatIsNewerThanTheFailureInTheCatalog() throws Exception {
         add(service("web", "web", ttl("beat")));
-        state.updateTtl(ALLOW_ALL, "beat", "warning", "");
+        state.updateTtl(ALLOW_ALL, "beat", WARNING, "");
         servers.down();
         clock.advance(Duration.ofSeconds(1));
-        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
+        state.updateTtl(ALLOW_ALL, "beat", PASSING, "");
 
         open(NO_DEFINITIONS);
         servers.up();
@@ -701,7 +729,7 @@ class LocalStateTest {
     void restoresStateOfFileCheckAfterRestart() throws Exception {
         Definitions files = files(service("web", "web", Checks.ttl("", TTL)));
         open(files);
-        state.updateTtl(ALLOW_ALL, "service:web", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "service:web", PASSING, "fine");
 
         open(files);
         assertThat(status("service:web")).isEqualTo("passing");
@@ -718,7 +746,7 @@ class LocalStateTest {
                 files(service("web", "web", script, Checks.ttl("t", TTL)), service("old", "old")));
         clock.advance(Duration.ofSeconds(1));
         awaitWakeUp().until(() -> status("s").equals("passing"));
-        state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "t", PASSING, "fine");
         awaitWakeUp()
                 .until(() ->
                         servers.status("n1", "t").equals("passing")
@@ -744,7 +772,7 @@ class LocalStateTest {
     @Test
     void reloadKeepsCheckStateWhenServiceChanges() {
         state.reload(files(service("web", "web", Checks.ttl("t", TTL), Checks.ttl("gone", TTL))));
-        state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "t", PASSING, "fine");
 
         state.reload(
                 files(
@@ -802,7 +830,7 @@ class LocalStateTest {
     @Test
     void reloadAddsAndRemovesStandaloneChecks() {
         state.reload(files(Checks.ttl("one", TTL), Checks.ttl("two", TTL)));
-        state.updateTtl(ALLOW_ALL, "one", "passing", "");
+        state.updateTtl(ALLOW_ALL, "one", PASSING, "");
         state.reload(files(Checks.ttl("one", TTL), Checks.ttl("three", TTL)));
 
         assertThat(state.checks()).containsOnlyKeys("one", "three");

@@ -2,6 +2,7 @@ package registry.agent.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.api.CheckStatus.WARNING;
 
 import java.nio.file.Path;
 import java.time.Duration;
@@ -10,9 +11,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
 import registry.agent.config.ServiceDefinition;
+import registry.api.CheckStatus;
 import registry.api.json.Json;
 import registry.server.storage.HungStore;
 import registry.server.storage.NodeStore;
@@ -79,12 +83,21 @@ class LocalStoreTest {
     @Test
     void roundTripsCheckResults() {
         LocalStore.Changes changes = store.changes();
-        changes.putResult("Web", new LocalStore.Result("warning", "é\n", 12, 34));
+        changes.putResult("Web", new LocalStore.Result(WARNING, "é\n", 12, 34));
         changes.submit();
 
         assertThat(store.load().results())
                 .containsOnlyKeys("web")
-                .containsValue(new LocalStore.Result("warning", "é\n", 12, 34));
+                .containsValue(new LocalStore.Result(WARNING, "é\n", 12, 34));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"PASSING, 0", "WARNING, 1", "CRITICAL, 2"})
+    void statusKeepsItsStoredCode(CheckStatus status, byte code) {
+        var result = new LocalStore.Result(status, "", 12, 34);
+
+        assertThat(result.toRow()).startsWith(code);
+        assertThat(LocalStore.Result.ofRow(result.toRow())).isEqualTo(result);
     }
 
     @Test

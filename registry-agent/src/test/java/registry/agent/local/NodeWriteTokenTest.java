@@ -2,6 +2,7 @@ package registry.agent.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.PASSING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 import static registry.testsupport.Waits.awaitWakeUp;
 
@@ -83,7 +84,7 @@ class NodeWriteTokenTest {
             startAgent(agentToken);
         }
         // A restart discards a result that has never reached the catalog.
-        state.updateTtl(ALLOW_ALL, "new", HealthCheck.PASSING, "");
+        state.updateTtl(ALLOW_ALL, "new", PASSING, "");
         isReachable = true;
 
         awaitChecks("repaired passing", "new passing");
@@ -131,7 +132,7 @@ class NodeWriteTokenTest {
         var checks = List.of(Checks.ttl(checkId, Duration.ofHours(1)));
         state.addService(
                 ALLOW_ALL, service(id, "web").with(serviceToken, checks, Weights.DEFAULT), false);
-        state.updateTtl(ALLOW_ALL, checkId, HealthCheck.PASSING, "");
+        state.updateTtl(ALLOW_ALL, checkId, PASSING, "");
     }
 
     private void awaitChecks(String... expected) {

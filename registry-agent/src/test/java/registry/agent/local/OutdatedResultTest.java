@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.await;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
 import static registry.api.HealthCheck.OUTDATED_OUTPUT;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 
@@ -69,8 +71,8 @@ class OutdatedResultTest {
     void onlyTheFirstReportedFailureIsSyncedImmediately() throws Exception {
         outdateTtlCheck("partition", false);
 
-        local.state.updateTtl(ALLOW_ALL, "app", "critical", "first");
-        local.state.updateTtl(ALLOW_ALL, "app", "critical", "second");
+        local.state.updateTtl(ALLOW_ALL, "app", CRITICAL, "first");
+        local.state.updateTtl(ALLOW_ALL, "app", CRITICAL, "second");
 
         assertThat(listed().output()).isEqualTo("first");
     }
@@ -81,8 +83,8 @@ class OutdatedResultTest {
         Duration longTtl = Duration.ofSeconds(121);
         local.state.addCheck(ALLOW_ALL, Checks.ttl("app", Duration.ofMinutes(2)));
         local.state.addCheck(ALLOW_ALL, Checks.ttl("job", longTtl));
-        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
-        local.state.updateTtl(ALLOW_ALL, "job", "passing", "done");
+        local.state.updateTtl(ALLOW_ALL, "app", PASSING, "");
+        local.state.updateTtl(ALLOW_ALL, "job", PASSING, "done");
         clock.advance(Duration.ofSeconds(1));
 
         switch (cause) {
@@ -123,9 +125,9 @@ class OutdatedResultTest {
     void onlyShortTtlMayBeOverdueAtRestart(int ttlSeconds, int downtimeSeconds, String status)
             throws Exception {
         local.state.addCheck(ALLOW_ALL, Checks.ttl("app", Duration.ofSeconds(ttlSeconds)));
-        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
+        local.state.updateTtl(ALLOW_ALL, "app", PASSING, "");
         clock.advance(Duration.ofSeconds(10));
-        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
+        local.state.updateTtl(ALLOW_ALL, "app", PASSING, "");
         local.state.close();
         clock.advance(Duration.ofSeconds(downtimeSeconds));
 
@@ -140,7 +142,7 @@ class OutdatedResultTest {
                 servers.checks("n1").values().stream()
                         .map(check ->
                                 ServiceMapper.withResult(
-                                        check, "critical", clock.now(), OUTDATED_OUTPUT))
+                                        check, CRITICAL, clock.now(), OUTDATED_OUTPUT))
                         .toArray(HealthCheck[]::new);
         servers.registerExternally("n1", null, outdated);
     }
@@ -148,7 +150,7 @@ class OutdatedResultTest {
     private void outdateTtlCheck(String cause, boolean discardsOutput) throws Exception {
         local.state.discardCheckOutput(discardsOutput);
         local.state.addCheck(ALLOW_ALL, Checks.ttl("app", TTL));
-        local.state.updateTtl(ALLOW_ALL, "app", "passing", "");
+        local.state.updateTtl(ALLOW_ALL, "app", PASSING, "");
         clock.advance(Duration.ofSeconds(1));
         if (cause.equals("reboot")) {
             reboot();

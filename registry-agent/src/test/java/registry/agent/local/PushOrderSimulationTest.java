@@ -30,6 +30,7 @@ import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
+import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
@@ -290,7 +291,7 @@ class PushOrderSimulationTest {
         }
 
         private void setStatus(LocalCheck check, String status) {
-            LocalFixture.setResult(check, status, "", clock);
+            LocalFixture.setResult(check, CheckStatus.parse(status).orElseThrow(), "", clock);
         }
 
         private void commit(ChangeSet change) {

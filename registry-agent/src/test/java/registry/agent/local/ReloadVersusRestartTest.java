@@ -2,6 +2,9 @@ package registry.agent.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
+import static registry.api.CheckStatus.CRITICAL;
+import static registry.api.CheckStatus.PASSING;
+import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 
 import ch.qos.logback.classic.Level;
@@ -190,7 +193,7 @@ class ReloadVersusRestartTest {
                 agent.state.updateTtl(
                         new Authorizer("owner", CompiledPolicy.of(List.of(rule), false)),
                         check.checkId(),
-                        pick(List.of("passing", "passing", "warning", "critical")),
+                        pick(List.of(PASSING, PASSING, WARNING, CRITICAL)),
                         owner(check));
             }
         }

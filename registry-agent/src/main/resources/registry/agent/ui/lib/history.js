@@ -1,6 +1,12 @@
 // Interprets the entries of /v1/health/history. All lists of changes are ordered newest first.
 import {capitalize} from './format.js';
-import {combinedStatus, isMaintenanceCheck, problemStatus, SERF_HEALTH} from './status.js';
+import {
+    combinedStatus,
+    countedAs,
+    isMaintenanceCheck,
+    problemStatus,
+    SERF_HEALTH,
+} from './status.js';
 
 /** The CheckID of an entry that records a leader election. */
 const LEADER_ELECTION = '_leader_election';
@@ -77,7 +83,7 @@ export function describeChange(change) {
             'critical': 'Node failed: its agent is unreachable',
             '': 'Node removed',
         };
-        return {status: To || 'removed', text: texts[To] ?? To};
+        return {status: To ? countedAs(To) : 'removed', text: texts[To] ?? To};
     }
     if (isMaintenanceCheck(CheckID)) {
         return To && To !== 'passing'
@@ -85,7 +91,7 @@ export function describeChange(change) {
             : {status: 'passing', text: 'Maintenance disabled'};
     }
     return To
-        ? {status: To, text: Output || `Check is ${To}`, isOutput: Boolean(Output)}
+        ? {status: countedAs(To), text: Output || `Check is ${To}`, isOutput: Boolean(Output)}
         : {status: 'removed', text: 'Check removed'};
 }
 

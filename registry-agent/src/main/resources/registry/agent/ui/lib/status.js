@@ -22,8 +22,11 @@ const STATUS_BY_HEALTH_STATE = {
 
 export const isMaintenanceCheck = checkId => /^_(node|service)_maintenance/.test(checkId);
 
+/** The catalog accepts any string as a status. An unknown one counts as a warning. */
+export const countedAs = status => ['passing', 'critical'].includes(status) ? status : 'warning';
+
 export const checkStatus = ({CheckID, Status}) =>
-    isMaintenanceCheck(CheckID) && Status !== 'passing' ? 'maintenance' : Status;
+    isMaintenanceCheck(CheckID) && Status !== 'passing' ? 'maintenance' : countedAs(Status);
 
 /** Returns a check's output. A maintenance check has its reason in the notes instead. */
 export const checkOutput = check =>

@@ -7,8 +7,8 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
+import registry.api.CheckStatus;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.server.catalog.Instance;
@@ -23,7 +23,7 @@ import registry.server.state.Keys;
  * <p>A period is known only if the history contains both its start and its end.
  */
 final class FailureHistory {
-    private record Period(String status, Instant start, Instant end) {}
+    private record Period(CheckStatus status, Instant start, Instant end) {}
 
     /**
      * The periods in which a check was not passing, grouped by the {@link #ownerKey} of the check's
@@ -50,9 +50,10 @@ final class FailureHistory {
                                 .put(Keys.fold(change.checkId()), change);
                 if (previous != null
                         && previous.to().equals(change.from())
+                        && !previous.to().isEmpty()
                         && !previous.to().equals(HealthCheck.PASSING)) {
                     periods.computeIfAbsent(owner, _ -> new ArrayList<>())
-                            .add(new Period(previous.to(), previous.time(), change.time()));
+                            .add(new Period(CheckStatus.countedAs(previous.to()), previous.time(), change.time()));
                 }
             }
         }
@@ -62,13 +63,13 @@ final class FailureHistory {
      * Returns the time since which an instance has been failing without interruption.
      *
      * @param failingSince when the earliest of the instance's current failures started
-     * @param statuses the check statuses that count as a failure
+     * @param tolerated the worst status that does not count as a failure
      */
-    Instant firstFailure(Instance instance, Instant failingSince, Set<String> statuses) {
+    Instant firstFailure(Instance instance, Instant failingSince, CheckStatus tolerated) {
         List<Period> latestFirst =
                 Stream.of(ownerKey(instance.node(), instance.id()), ownerKey(instance.node(), ""))
                         .flatMap(owner -> periods.getOrDefault(owner, List.of()).stream())
-                        .filter(period -> statuses.contains(period.status()))
+                        .filter(period -> period.status().isWorseThan(tolerated))
                         .sorted(Comparator.comparing(Period::end).reversed())
                         .toList();
         Instant start = failingSince;

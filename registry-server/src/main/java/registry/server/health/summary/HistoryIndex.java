@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import registry.api.CheckStatus;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
@@ -43,8 +44,9 @@ final class HistoryIndex {
                 case HealthChange.LEADER_ELECTION -> elections.add(change);
                 default -> addCheckChange(change, flapStart);
             }
-            if (change.from().equals(HealthCheck.PASSING)
-                    || change.from().equals(HealthCheck.WARNING)) {
+            if (!change.checkId().equals(HealthChange.SERVICE_STATE)
+                    && !change.from().isEmpty()
+                    && CheckStatus.countedAs(change.from()) != CheckStatus.CRITICAL) {
                 losses.put(Keys.fold(change.serviceName()), change);
             }
         }

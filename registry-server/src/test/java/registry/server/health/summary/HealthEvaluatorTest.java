@@ -170,6 +170,8 @@ class HealthEvaluatorTest {
         "web=critical web=passing node=critical, 11:59:55",
         "web=warning node=critical web=passing, 10:59:55",
         "web=critical web=warning, 10:00:00",
+        "web=unknown web=warning, 10:00:00",
+        "web=unknown node=critical web=passing, 10:59:55",
     })
     void problemStartsWithFirstOfOverlappingFailures(String changes, String start) {
         int hour = 10;
