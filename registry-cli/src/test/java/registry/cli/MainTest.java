@@ -186,6 +186,19 @@ class MainTest {
                 .startsWith("Invalid format, valid formats are: pretty, json\n");
     }
 
+    @Test
+    void listsNodeOnceForEachInstanceOfService() {
+        String instances = """
+                [{"Node":"a","ServiceID":"web-1"},{"Node":"a","ServiceID":"web-2"},{"Node":"b","ServiceID":"web-1"}]
+                """;
+        line.on("GET /v1/catalog/service/web", 200, instances);
+
+        assertThat(line.run("catalog", "nodes", "-service=web").out().lines().map(row -> row.split(" ", 2)[0]))
+                .containsExactly("Node", "a", "a", "b");
+        assertThat(line.run("catalog", "nodes", "-service=web", "-format=json").out())
+                .isEqualToIgnoringWhitespace(instances);
+    }
+
     // Version and agent startup.
 
     @Test

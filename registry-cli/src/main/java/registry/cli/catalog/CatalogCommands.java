@@ -3,9 +3,6 @@ package registry.cli.catalog;
 import static registry.cli.client.AgentConnection.decode;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -48,24 +45,17 @@ public final class CatalogCommands {
                 service.isEmpty()
                         ? "/v1/catalog/nodes"
                         : UrlQuery.path("/v1/catalog/service/", service);
-        var nodes = new LinkedHashMap<String, Node>();
-        var nodesJson = new ArrayList<JsonNode>();
-        for (JsonNode json : agent.getJson("Error listing nodes", path, urlQuery)) {
-            Node node =
-                    service.isEmpty()
-                            ? decode(json, Node.class)
-                            : nodeOf(decode(json, CatalogService.class));
-            if (nodes.putIfAbsent(node.node(), node) == null) {
-                nodesJson.add(json);
-            }
-        }
+        JsonNode rows = agent.getJson("Error listing nodes", path, urlQuery);
+        List<Node> nodes = rows.valueStream()
+                .map(row -> service.isEmpty() ? decode(row, Node.class) : nodeOf(decode(row, CatalogService.class)))
+                .toList();
         if (flags.isJson()) {
-            terminal.printJson(nodesJson);
+            terminal.printJson(rows);
         } else if (nodes.isEmpty()) {
             terminal.printError("No nodes match the given query - try expanding your search.");
             agent.warnIfFiltered();
         } else {
-            terminal.println(table(nodes.values(), flags.isOn("detailed")));
+            terminal.println(table(nodes, flags.isOn("detailed")));
         }
     }
 
@@ -82,7 +72,7 @@ public final class CatalogCommands {
                 0);
     }
 
-    private static String table(Collection<Node> nodes, boolean detailed) {
+    private static String table(List<Node> nodes, boolean detailed) {
         var header = List.of("Node", "ID", "Address", "DC", "TaggedAddresses", "Meta");
         var textTable = new TextTable(2).row(detailed ? header : header.subList(0, 4));
         for (Node node : nodes) {
