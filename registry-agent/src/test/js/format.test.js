@@ -18,6 +18,7 @@ import {
     sanitize,
     shellArgument,
     shellQuote,
+    withWholeSeconds,
 } from '#ui/lib/format.js';
 import {hostileText, times} from './random.js';
 
@@ -119,5 +120,12 @@ test('commands quote only where necessary, and guard an argument that looks like
     assert.equal(
         curlCommand('http://agent/v1/kv/a?raw', '-X PUT'),
         'curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" -X PUT \'http://agent/v1/kv/a?raw\'',
+    );
+});
+
+test('withWholeSeconds removes only a fraction of a second', () => {
+    assert.deepEqual(
+        ['3m6.655s', '1.5s', '1h0m0.02s', '10s', '655ms', '0s'].map(withWholeSeconds),
+        ['3m6s', '1s', '1h0m0s', '10s', '655ms', '0s'],
     );
 });

@@ -76,6 +76,8 @@ final class UiTrafficIT {
             browser.click("header a", "HAProxy");
             browser.click("tr:has(.warning) a", "web");
             browser.awaitText(".backend.warning", "1 instance up");
+            browser.awaitText(".error-rate", "Error rate < 1%");
+            assertThat(isErrorRateColored(browser)).isFalse();
             browser.awaitText(".traffic h3 .status", "Passing");
 
             setCheck(site, "canary", "pass");
@@ -91,6 +93,7 @@ final class UiTrafficIT {
                 browser.awaitText(".target", "Excluded: critical");
                 browser.awaitTrue(
                         "/Error rate (≥ \\d+|100)%/.test(document.querySelector('.backend').innerText)");
+                assertThat(isErrorRateColored(browser)).isTrue();
                 browser.awaitTrue("document.querySelector('.main + .bars .critical') !== null");
             }
 
@@ -106,6 +109,13 @@ final class UiTrafficIT {
             stable.stop(0);
             canary.stop(0);
         }
+    }
+
+    private static boolean isErrorRateColored(Browser browser) {
+        return browser.value("""
+                        getComputedStyle(document.querySelector('.error-rate b')).color
+                            !== getComputedStyle(document.querySelector('.error-rate')).color
+                        """).asBoolean();
     }
 
     /**

@@ -190,9 +190,11 @@ function Route({route}) {
         </div>`;
 }
 
+const errorPercent = backend => isUnavailable(backend) ? 100 : backend.failedPercent;
+
 /** Formats the error rate, which registry-haproxy rounds down. */
 export function formatErrorRate(backend) {
-    const percent = isUnavailable(backend) ? 100 : backend.failedPercent;
+    const percent = errorPercent(backend);
     if (percent === 0) {
         return '< 1%';
     }
@@ -203,7 +205,9 @@ const Backend = ({backend, status}) => html`
     <div class="box backend ${status}">
         <b>Backend <${Name} text=${backend.key}/></b>
         <span>${describeBackend(backend)}</span>
-        <span class="error-rate">Error rate <b>${formatErrorRate(backend)}</b></span>
+        <span class="error-rate ${errorPercent(backend) > 0 ? 'elevated' : ''}">
+            Error rate <b>${formatErrorRate(backend)}</b>
+        </span>
     </div>`;
 
 function formatShare(share) {

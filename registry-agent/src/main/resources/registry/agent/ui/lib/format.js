@@ -60,6 +60,9 @@ export function formatDuration(millis) {
     return `${Math.floor(rounded / size)} ${unit}`;
 }
 
+/** Removes the fraction of a second from a Go duration, such as "3m6.655s", but keeps "12ms". */
+export const withWholeSeconds = duration => duration.replace(/\.\d+s$/, 's');
+
 /** Returns false for a missing timestamp and for Go's zero time, which the API uses for "never". */
 export const isKnownTime = time => new Date(time ?? NaN).getTime() > 0;
 

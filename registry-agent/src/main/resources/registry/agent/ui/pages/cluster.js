@@ -1,6 +1,6 @@
 // The Raft servers and the members of the gossip pool.
 import {remoteDatacenter} from '../lib/config.js';
-import {capitalize, formatAddress, plural, sanitize} from '../lib/format.js';
+import {capitalize, formatAddress, plural, sanitize, withWholeSeconds} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {hasNoLeader, healthSummary, query} from '../lib/store.js';
@@ -77,7 +77,7 @@ function lastContact(server) {
     if (server.Status === 'leader') {
         return null;
     }
-    return hasResponded(server) ? `${server.LastContact} ago` : UNKNOWN;
+    return hasResponded(server) ? `${withWholeSeconds(server.LastContact)} ago` : UNKNOWN;
 }
 
 /** A server that only Autopilot considers unhealthy is a nonvoter or has just fallen behind. */
