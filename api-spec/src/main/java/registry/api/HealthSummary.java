@@ -161,7 +161,7 @@ public record HealthSummary(
         }
     }
 
-    /** The kinds of problems. {@code docs/concepts/health.md} describes each kind. */
+    /** The kinds of problems. {@code docs/reference/health-summary.md} describes each kind. */
     public enum Kind {
         NO_LEADER(Subject.SERVERS),
         SERVER_UNAVAILABLE(Subject.SERVERS),

@@ -104,7 +104,7 @@ final class NotificationsIT {
                         example(receiver)
                                 .replace(SLACK_URL, webhookUrl("/slack"))
                                 .replace("https://ntfy.sh", ntfyUrl)
-                                .replace("\"health\"", "\"health\"\ntoken = \"" + token + "\""));
+                                .replace("SECRET_ID", token));
             }
             second.put("/v1/agent/reload", "");
             start(
@@ -168,7 +168,9 @@ final class NotificationsIT {
     }
 
     private void runStandbyScript(AgentProcess agent, String token) throws IOException {
-        String script = example("registry members").replace(SLACK_URL, webhookUrl("/standby"));
+        String script = example("registry members")
+                .replace(SLACK_URL, webhookUrl("/standby"))
+                .replace("SECRET_ID", token);
         Launcher.Result result =
                 Launcher.run(
                         List.of("sh", "-c", script),
@@ -176,9 +178,7 @@ final class NotificationsIT {
                                 "PATH",
                                 Launcher.registry().getParent() + ":" + System.getenv("PATH"),
                                 "CONSUL_HTTP_ADDR",
-                                agent.http(),
-                                "CONSUL_HTTP_TOKEN",
-                                token),
+                                agent.http()),
                         "{\"text\": \"test\"}");
         assertThat(result.exit()).as(result.all()).isZero();
     }

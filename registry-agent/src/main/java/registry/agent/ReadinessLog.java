@@ -11,7 +11,7 @@ import registry.agent.local.SyncListener;
 /**
  * The lines of Consul's log that test fixtures wait for. A fixture sends its first request as soon
  * as it reads its line, so no other message may contain these texts. "Wait for a log line" in
- * docs/guides/testing.md lists what each line promises.
+ * docs/reference/test-cluster.md lists what each line promises.
  *
  * <p>This class is thread-safe.
  */

@@ -3,6 +3,7 @@ package registry.it.docs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Checks the links, examples and type names in the Markdown files. */
+/** Checks the links, examples and type names in the Markdown files, and the references to these files. */
 final class DocumentationTest {
     /**
      * A pattern for a type name at the start of inline code, such as {@code `State`} or {@code
@@ -51,6 +52,15 @@ final class DocumentationTest {
     private static final Pattern LINK =
             Pattern.compile("\\]\\((?!\\w+:|[./]+releases/latest)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
 
+    /** A page outside Markdown: {@code guides/tls.md#anchor}, or {@code "Heading" in docs/guides/tls.md}. */
+    private static final Pattern CITATION = Pattern.compile(
+            "(?:\"(?<heading>[A-Z][^\"\\\\\\n]*)\\\\?\" in (?:\\{@code )?)?"
+                    + "(?:docs/|(?=(?:getting-started|concepts|guides|reference|internals)/))"
+                    + "(?<page>[a-z0-9/-]+\\.md)(?:#(?<anchor>[\\w-]+))?");
+
+    private static final String LINE_CONTINUATION = "\\n *(?:\\*|//|#)? *";
+    private static final String STRING_CONCATENATION = "\" \\+ \"";
+
     /**
      * The pages whose commands are run by a dedicated test: {@code TutorialsIT}, {@code
      * MigrationGuideIT} or {@code dev/test/packages-test.sh}.
@@ -76,7 +86,10 @@ final class DocumentationTest {
         var code = new StringBuilder();
         try (var files = Files.walk(sources)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
-                code.append(Files.readString(file).replaceAll("\\s", ""));
+                // The guide omits the tag, and uses a class name that "mvn test" runs.
+                code.append(Files.readString(file)
+                        .replace("ExampleIT", "ExampleTest")
+                        .replaceAll("(?m)^(import .*\\.Tag;|@Tag.*)|\\s", ""));
             }
         }
         assertThat(
@@ -128,26 +141,44 @@ final class DocumentationTest {
         assertThat(unmarked).isEmpty();
     }
 
+    /** The tests of {@code PAGES_WITH_OWN_TEST} find only fences at the start of a line. */
     @Test
-    void webUiLinksPointToExistingPagesAndAnchors() throws IOException {
-        Pattern reference = Pattern.compile("['\"]([a-z-]+/[a-z-]+\\.md)(?:#([a-z-]+))?['\"]");
-        var scripts = new StringBuilder();
-        try (var files =
-                Files.walk(Path.of("../registry-agent/src/main/resources/registry/agent/ui"))) {
-            for (Path script : files.filter(file -> file.toString().endsWith(".js")).toList()) {
-                scripts.append(Files.readString(script));
+    void noTestedShellBlockIsHiddenByIndentation() throws Exception {
+        List<String> hidden = new ArrayList<>();
+        for (Path page : pages()) {
+            // DocumentedCommandsIT finds an "sh run" block in a list, but not in a block quote.
+            String fence = PAGES_WITH_OWN_TEST.stream().anyMatch(page::endsWith)
+                    ? "(?! +```sh (run|example)$)[\\s>]+```sh\\b.*"
+                    : "\\s*[\\t>][\\s>]*```sh run";
+            Files.readString(page)
+                    .lines()
+                    .filter(line -> line.matches(fence))
+                    .forEach(line -> hidden.add(page + ": " + line));
+        }
+        assertThat(hidden).isEmpty();
+    }
+
+    /** Covers messages, comments, alerts, the web UI, packaged files and scripts. */
+    @Test
+    void pagesAndHeadingsThatSourcesCiteExist() throws IOException {
+        List<String> dead = new ArrayList<>();
+        int count = 0;
+        for (Path source : files("src/main", "../deploy", "../dev", "../.github", "../Dockerfile", "../Makefile")) {
+            // This charset can decode binary files too.
+            String text = Files.readString(source, StandardCharsets.ISO_8859_1)
+                    .replaceAll(LINE_CONTINUATION, " ")
+                    .replaceAll(STRING_CONCATENATION, "");
+            for (Matcher citation = CITATION.matcher(text); citation.find(); count++) {
+                Path page = Path.of("../docs", citation.group("page"));
+                String heading = citation.group("heading");
+                String anchor = heading == null ? citation.group("anchor") : Markdown.anchor(heading);
+                if (!Files.exists(page) || (anchor != null && !anchors(page).contains(anchor))) {
+                    dead.add(source + ": " + citation.group());
+                }
             }
         }
-
-        assertThat(reference.matcher(scripts).results())
-                .isNotEmpty()
-                .allSatisfy(link -> {
-                    Path page = Path.of("../docs", link.group(1));
-                    assertThat(page).exists();
-                    if (link.group(2) != null) {
-                        assertThat(anchors(page)).as("anchors of %s", page).contains(link.group(2));
-                    }
-                });
+        assertThat(count).isGreaterThan(80);
+        assertThat(dead).isEmpty();
     }
 
     private static String withoutCode(Path page) throws IOException {
@@ -215,16 +246,22 @@ final class DocumentationTest {
     }
 
     private static List<Path> javaSources() throws IOException {
-        List<Path> sources = new ArrayList<>();
-        try (var modules =
-                Files.newDirectoryStream(
-                        Path.of(".."), module -> Files.exists(module.resolve("pom.xml")))) {
-            for (Path module : modules) {
-                try (var files = Files.walk(module.resolve("src"))) {
-                    files.filter(file -> file.toString().endsWith(".java")).forEach(sources::add);
-                }
+        return files("src").stream().filter(file -> file.toString().endsWith(".java")).toList();
+    }
+
+    /** Returns the files below the directory {@code inEachModule} of each module, and below the other paths. */
+    private static List<Path> files(String inEachModule, String... others) throws IOException {
+        List<Path> roots = new ArrayList<>(Stream.of(others).map(Path::of).toList());
+        try (var modules = Files.newDirectoryStream(Path.of(".."), module -> Files.exists(module.resolve("pom.xml")))) {
+            modules.forEach(module -> roots.add(module.resolve(inEachModule)));
+        }
+        List<Path> found = new ArrayList<>();
+        for (Path root : roots.stream().filter(Files::exists).toList()) {
+            try (var files = Files.walk(root)) {
+                files.filter(file -> Files.isRegularFile(file) && !file.toString().contains("node_modules"))
+                        .forEach(found::add);
             }
         }
-        return sources;
+        return found;
     }
 }

@@ -38,6 +38,10 @@ record MetricsPage(Path repository) {
             A summary appears after its first measurement. It disappears when it has not been updated for
             [`telemetry.prometheus_retention_time`](agent-configuration.md#telemetryprometheus_retention_time).
             The gossip counters and summaries are always present.
+
+            In the JSON format, counters and timers cover the last complete 10-second interval. In the Prometheus format, counters are totals since the agent started.
+            StatsD and statsite receive labels as part of the name, and a sample of at most 256 values for each timer and interval.
+            `SIGUSR1` writes the metrics to the agent's log.
             """;
 
     String render() throws IOException {

@@ -177,10 +177,7 @@ final class OperatedSite implements AutoCloseable {
                 "https://hooks.slack.com/services/T000/B000/SECRET",
                 "http://127.0.0.1:" + webhook.getAddress().getPort());
         String watch = operator.follow(guide, "Send notifications to Slack").block("watches");
-        configure(
-                node,
-                "notifications.hcl",
-                watch.replace("\"health\"", "\"health\"\ntoken = \"" + token.strip() + "\""));
+        configure(node, "notifications.hcl", watch.replace("SECRET_ID", token.strip()));
         operator.sh(node, "systemctl reload registry");
         eventually().until(() -> !messages.isEmpty());
     }
