@@ -106,7 +106,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         var signals = new Signals();
         LoadedConfig loaded = ConfigLoader.load(sources);
         AgentConfig config = loaded.config();
-        // On a server with a large heap, forking would delay requests; see performance.md.
+        // On a server with a large heap, forking would delay requests; see docs/internals/performance.md.
         if (!config.node().server()) {
             HostEnvironment.startProcessesByForking();
         }
