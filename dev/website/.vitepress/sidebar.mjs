@@ -104,7 +104,7 @@ const sections = {
     'Prepared queries': 'reference/prepared-queries',
     'Federation': 'reference/federation',
     'ACL rules': 'reference/acl',
-    'Consul data': 'reference/consul-data',
+    'Snapshots and Consul data': 'reference/consul-data',
     'Metrics': 'reference/metrics',
     'Test cluster': 'reference/test-cluster',
     'Limits': 'reference/limits',

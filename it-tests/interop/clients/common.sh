@@ -76,13 +76,12 @@ P
 run_documented() {
     local block
     block=$(documented "$@") || return
-    CONSUL_HTTP_TOKEN=$OPERATOR_TOKEN PATH=$REGISTRY_BIN:$PATH bash -e -c \
-        'curl() { command curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" "$@"; }; '"$block"
+    CONSUL_HTTP_TOKEN=$OPERATOR_TOKEN PATH=$REGISTRY_BIN:$PATH bash -e -c "$block"
 }
 
 # Registers a service definition of a guide. It takes the arguments of `documented`.
 register_documented() {
-    documented "$@" >"$DIR/service.hcl" &&
+    documented "$@" "SECRET_ID=$OPERATOR_TOKEN" >"$DIR/service.hcl" &&
         CONSUL_HTTP_TOKEN=$OPERATOR_TOKEN "$REGISTRY_BIN/registry" services register "$DIR/service.hcl" || exit 1
 }
 

@@ -9,7 +9,7 @@ echo "orders_total 42" >"$DIR/www/actuator/prometheus"
 read -r WEB ORDERS <<<"$(free_ports 2)"
 documented prometheus prometheus.yml >"$DIR/prometheus.yml" || exit 1
 serve_files "$ORDERS"
-register_documented prometheus orders.hcl "8080=$ORDERS" "SECRET_ID=$OPERATOR_TOKEN"
+register_documented prometheus orders.hcl "8080=$ORDERS"
 put agent/service/register '{"Name": "untagged", "Port": 1}'
 start "$DIR/log" env CONSUL_HTTP_TOKEN="$CLIENT_TOKEN" "$1" --config.file="$DIR/prometheus.yml" \
     --storage.tsdb.path="$DIR/data" --web.listen-address="127.0.0.1:$WEB"

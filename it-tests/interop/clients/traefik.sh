@@ -14,7 +14,7 @@ start "$DIR/log" env CONSUL_HTTP_TOKEN="$CLIENT_TOKEN" "$1" --configfile="$DIR/t
 serve_files "$SHOP"
 page() { run_documented traefik curl ":80=:$WEB"; }
 
-register_documented traefik shop.hcl "8080=$SHOP" "SECRET_ID=$OPERATOR_TOKEN"
+register_documented traefik shop.hcl "8080=$SHOP"
 wait_for_output hello page
 "$QUIET_PERIOD" 250 reloads 0 "grep -c 'Creating load-balancer' '$DIR/log'" || exit 1
 put "agent/service/maintenance/shop?enable=true"

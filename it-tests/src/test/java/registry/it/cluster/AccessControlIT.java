@@ -3,6 +3,7 @@ package registry.it.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.net.URI;
@@ -24,8 +25,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Verifies that ACLs can be enabled on a cluster under load, following {@code
- * docs/guides/enable-acls.md}.
+ * Verifies that ACLs can be enabled on a cluster under load, and still work after all agents have crashed. {@code
+ * EnableAclsGuideIT} runs the commands of the guide.
  */
 @ExtendWith(NodeLogs.class)
 final class AccessControlIT {
@@ -151,7 +152,7 @@ final class AccessControlIT {
                 workloads.forEach(Workload::start);
                 for (Node server : servers) {
                     server.agent().reconfigure("acl", aclConfig("warn"));
-                    restart(cluster, List.of(server), failureChecker);
+                    restart(cluster, List.of(server), "TERM", failureChecker);
                 }
                 nodes.getFirst().put("/v1/acl/policy", WORKER_POLICY);
                 String token =
@@ -170,11 +171,11 @@ final class AccessControlIT {
                 }
                 for (Node server : servers) {
                     server.agent().reconfigure("acl", aclConfig("deny"));
-                    restart(cluster, List.of(server), failureChecker);
+                    restart(cluster, List.of(server), "TERM", failureChecker);
                 }
                 assertThat(nodes.getLast().cli("kv", "get", "allowed").exit()).isNotZero();
-                restart(cluster, nodes, failureChecker);
-                restart(cluster, List.of(cluster.awaitLeader()), failureChecker);
+                restart(cluster, nodes, "KILL", failureChecker);
+                restart(cluster, List.of(cluster.awaitLeader()), "KILL", failureChecker);
                 newServer.agent().reconfigure("acl", aclConfig("deny"));
                 cluster.restart(List.of(newServer));
 
@@ -201,10 +202,11 @@ final class AccessControlIT {
         }
     }
 
-    /** Kills and restarts the nodes, then waits until the catalog shows no failed node. */
-    private void restart(Cluster cluster, List<Node> victims, FalseFailureChecker failureChecker) {
+    /** Stops the nodes with a signal and starts them, then waits until the catalog shows no failed node. */
+    private void restart(Cluster cluster, List<Node> victims, String signal, FalseFailureChecker failureChecker) {
         activeFaults.begin(victims);
-        cluster.kill(victims);
+        victims.forEach(node -> node.agent().signal(signal));
+        victims.forEach(node -> node.agent().awaitExit(WAIT_TIMEOUT));
         if (victims.size() == 1) {
             cluster.awaitLeader();
         }

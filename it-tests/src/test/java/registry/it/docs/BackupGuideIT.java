@@ -52,6 +52,7 @@ final class BackupGuideIT {
             site.start(server);
             String clusterId = raftStat(server, "cluster_id");
             write(server, "saved");
+            GuideSite.put(server, "/v1/kv/known", "old");
             try (var save = operator.follow(BACKUP_GUIDE, SAVE)) {
                 assertThat(save.run(server, "snapshot save"))
                         .containsPattern("Cluster +" + clusterId);
@@ -65,9 +66,13 @@ final class BackupGuideIT {
                 operator.useToken(TOKEN);
             }
             write(server, "latest");
+            GuideSite.put(server, "/v1/kv/known", "new");
 
             try (var restore = operator.follow(BACKUP_GUIDE, RESTORE)) {
-                restore.run(server, "snapshot restore");
+                assertThat(restore.run(server, "snapshot restore")).contains("Restored snapshot");
+                GuideSite.awaitSummary(server, "\"Problems\":[]");
+                operator.fillIn("KEY", "known");
+                assertThat(restore.run(server, "kv get")).endsWith("old\n");
             }
             assertBatches(server, "saved");
             try (var decode = operator.follow(BACKUP_GUIDE, DECODE)) {

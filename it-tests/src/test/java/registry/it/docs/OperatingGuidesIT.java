@@ -28,6 +28,7 @@ final class OperatingGuidesIT {
     private static final String TOKENS = "acl-tokens.md";
     private static final String GOSSIP = "gossip-encryption.md";
     private static final String SERVERS = "servers.md";
+    private static final String REPLACE = "Replace a failed server";
     private static final Duration CLI_POLL_INTERVAL = Duration.ofSeconds(2);
 
     private OperatedSite site;
@@ -232,15 +233,14 @@ final class OperatingGuidesIT {
         awaitSummary(source, "s1 is unreachable");
         site.uploadsContinue();
 
-        try (var add = operator.follow(SERVERS, "Add a server");
-                var replace = operator.follow(SERVERS, "Replace a failed server")) {
-            addNode(add, newHost, "s1", source);
+        try (var replace = operator.follow(SERVERS, REPLACE)) {
+            addNode(replace, newHost, "s1", source);
             site.useTokenFor(SERVERS, "registry operator", source);
             eventually()
                     .pollInterval(CLI_POLL_INTERVAL)
                     .pollInSameThread()
                     .untilAsserted(() ->
-                            assertThat(add.run(source, "list-peers"))
+                            assertThat(replace.run(source, "list-peers"))
                                     .containsPattern(newHost.address() + ":8300 +\\w+ +true"));
             for (Node node : site.nodes()) {
                 OperatedSite.editSetup(node, quoted(lost.address()), quoted(newHost.address()));
@@ -248,6 +248,10 @@ final class OperatingGuidesIT {
 
             operator.fillIn("force-leave s3", "force-leave s1");
             replace.run(source, "force-leave");
+
+            site.useTokenFor(SERVERS, "registry status", source);
+            awaitSummary(source, "\"Problems\":[]");
+            assertThat(replace.run(source, "registry status")).contains("Cluster is healthy");
         }
         int messages = site.messages.size();
         Files.copy(
@@ -282,7 +286,7 @@ final class OperatingGuidesIT {
 
     private void addAndTerminateAutoscaledHost() throws Exception {
         Node host = site.cluster.node("c3");
-        addNode(operator.follow(SERVERS, "Add a server"), host, "web-3", site.webHosts().getLast());
+        addNode(operator.follow(SERVERS, REPLACE), host, "web-3", site.webHosts().getLast());
         host.agent().awaitReady();
 
         var autoscale = operator.follow(TOKENS, "Set up autoscaled hosts");
