@@ -35,6 +35,7 @@ const sections = {
       'Deploy with zero downtime': 'guides/deployments',
       'Proxy databases and WebSockets': 'guides/haproxy-databases',
       'Make HAProxy highly available': 'guides/haproxy-high-availability',
+      'Recipes': 'guides/haproxy-recipes',
     },
     'Test an application': {
       'Test against a real cluster': 'guides/testing',

@@ -5,11 +5,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_MILLIS;
 
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.math.BigInteger;
 import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +25,7 @@ import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ServerSocketFactory;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
@@ -71,7 +77,7 @@ final class GuidesTest extends ControllerFixture {
     @Test
     void rateLimitRejectsOnlyTheClientThatExceedsIt() throws Exception {
         try (var shop = new BackendServer("shop")) {
-            registry.put("shop", "s", "127.0.0.1", shop.port());
+            registry.put("web", "s", "127.0.0.1", shop.port());
             int port =
                     port(
                             follow(Recipe.of("haproxy-access.md", "Limit request rates").getFirst())
@@ -118,7 +124,7 @@ final class GuidesTest extends ControllerFixture {
         Recipe recipe = Recipe.of("haproxy-access.md", Recipe.BASIC_AUTH).getFirst();
         writeCertificate();
         try (var admin = new BackendServer("admin")) {
-            registry.put("admin", "a", "127.0.0.1", admin.port());
+            registry.put("web", "a", "127.0.0.1", admin.port());
             String template = recipe.template().replace("HASH", hash);
             String url =
                     "https://127.0.0.1:"
@@ -143,7 +149,7 @@ final class GuidesTest extends ControllerFixture {
         String page = "x".repeat(15_000);
         Files.writeString(directory.resolve("503.html"), page);
         Files.writeString(directory.resolve("robots.txt"), "robots");
-        int port = serve(Recipe.of("haproxy-setup.md", Recipe.ERROR_PAGE).getFirst());
+        int port = serve(Recipe.of("haproxy-recipes.md", Recipe.ERROR_PAGE).getFirst());
         assertThat(httpGet(port, "x", "/")).startsWith("HTTP/1.1 503").endsWith(page);
         assertThat(httpGet(port, "x", "/robots.txt")).startsWith("HTTP/1.1 200").endsWith("robots");
         try (var instance = new BackendServer("instance")) {
@@ -158,7 +164,7 @@ final class GuidesTest extends ControllerFixture {
         startInstance("mail", "accept-proxy", "%[src]");
         String url =
                 "http://127.0.0.1:"
-                        + serve(Recipe.of("haproxy-setup.md", Recipe.PROXY_PROTOCOL).getFirst());
+                        + serve(Recipe.of("haproxy-recipes.md", Recipe.PROXY_PROTOCOL).getFirst());
         await().until(() ->
                 curl("--haproxy-protocol", "--interface", "127.0.0.2", url)
                         .equals("127.0.0.2 200"));
@@ -171,10 +177,84 @@ final class GuidesTest extends ControllerFixture {
         writeCertificate();
         startInstance("orders", "proto h2", "%[req.ver]");
         String url =
-                "https://127.0.0.1:" + serve(Recipe.of("haproxy-setup.md", Recipe.GRPC).getFirst());
+                "https://127.0.0.1:" + serve(Recipe.of("haproxy-recipes.md", Recipe.GRPC).getFirst());
         await().untilAsserted(
                         () -> assertThat(curl("-i", url)).startsWith("HTTP/2").endsWith("2.0 200"));
         assertQuiet();
+    }
+
+    @Test
+    void queriesAnAgentThatRequiresAClientCertificate() throws Exception {
+        Path pem = writeCertificate();
+        Path ca = directory.resolve("ca.pem");
+        int https = RealHaproxy.freePort();
+        Files.writeString(directory.resolve("agent.cfg"), """
+                global
+                    maxconn 100
+                listen agent
+                    timeout connect 1m
+                    timeout client 1m
+                    timeout server 1m
+                    bind 127.0.0.1:%d ssl crt %s ca-file %s verify required
+                    server stub 127.0.0.1:%d
+                """.formatted(https, pem, ca, registry.uri().getPort()));
+        spawn(RealHaproxy.binary() + " -f agent.cfg");
+        Recipe recipe = Recipe.of("tls.md", Recipe.AGENT_HTTPS).getFirst();
+        String yaml = recipe.yaml()
+                .replace("/etc/consul.d/consul-agent-ca.pem", ca.toString())
+                .replaceAll("/etc/haproxy/dc1-cli\\S+", pem.toString());
+        try (var web = new BackendServer("web")) {
+            registry.put("web", "w", "127.0.0.1", web.port());
+            ControllerConfig config =
+                    new Recipe(recipe.title(), yaml, "").install(directory, URI.create("https://localhost:" + https));
+            start(config);
+            int port = port(config.services().getFirst().listener().bind());
+            await().until(() -> curl("http://127.0.0.1:" + port).equals("web 200"));
+        }
+    }
+
+    @Test
+    void redisConnectionsFollowThePrimary() throws Exception {
+        var primary = new AtomicReference<>("a");
+        try (var first = startRedis("a", primary);
+                var second = startRedis("b", primary)) {
+            registry.put("redis", "a", "127.0.0.1", first.getLocalPort());
+            registry.put("redis", "b", "127.0.0.1", second.getLocalPort());
+            int port = serve(Recipe.of("haproxy-databases.md", Recipe.REDIS).getFirst());
+            for (String name : List.of("a", "b")) {
+                primary.set(name);
+                // With both instances in use, two consecutive connections would reach different ones.
+                await().ignoreExceptions().untilAsserted(() ->
+                        assertThat(List.of(redisInfo(port), redisInfo(port))).containsOnly(name + " role:master"));
+            }
+        }
+    }
+
+    /** Starts a stand-in for Redis, which reports its name and role and disconnects when it receives QUIT. */
+    private static ServerSocket startRedis(String name, AtomicReference<String> primary) throws IOException {
+        var server = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
+        Thread.ofVirtual().start(() -> {
+            while (!server.isClosed()) {
+                try (Socket client = server.accept()) {
+                    var in = new InputStreamReader(client.getInputStream(), StandardCharsets.US_ASCII);
+                    if (new BufferedReader(in).lines().anyMatch("QUIT"::equals)) {
+                        String reply = name + (name.equals(primary.get()) ? " role:master" : " role:slave");
+                        client.getOutputStream().write(reply.getBytes(StandardCharsets.US_ASCII));
+                    }
+                } catch (IOException | UncheckedIOException _) {
+                    // HAProxy has reset the connection, or the test has closed the server.
+                }
+            }
+        });
+        return server;
+    }
+
+    private static String redisInfo(int port) throws IOException {
+        try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            socket.setSoTimeout(WAIT_MILLIS);
+            socket.getOutputStream().write("INFO replication\r\nQUIT\r\n".getBytes(StandardCharsets.US_ASCII));
+            return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
+        }
     }
 
     /** Follows a recipe and returns the port of its first service. */
@@ -257,7 +337,7 @@ final class GuidesTest extends ControllerFixture {
         Path certificates = Files.createDirectories(directory.resolve("etc/certs"));
         try (var shop = new BackendServer("shop");
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            registry.put("shop", "s", "127.0.0.1", shop.port());
+            registry.put("web", "s", "127.0.0.1", shop.port());
             Recipe recipe = Recipe.of(guide, Recipe.LETS_ENCRYPT).getFirst();
             recipe =
                     new Recipe(

@@ -6,12 +6,12 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.PathMatcher;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.function.Predicate;
+import java.util.function.BiPredicate;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -19,14 +19,16 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
 /**
- * An example configuration from one of the HAProxy guides.
+ * An example configuration from a guide: an unindented {@code yaml} block on one of the {@link #PAGES}.
+ * {@link RecipeCoverageTest} rejects a configuration anywhere else in the documentation.
  *
  * @param title the file name, line number and heading of the example
  * @param template the nearest HAProxy template above the example; empty if there is none
  */
 record Recipe(String title, String yaml, String template) {
     private static final Path GUIDES = Path.of("../docs/guides");
-    private static final String HAPROXY_GUIDES = "{haproxy-*,deployments}.md";
+    private static final PathMatcher PAGES =
+            GUIDES.getFileSystem().getPathMatcher("glob:**/guides/{haproxy-*,containers,deployments,tls}.md");
     private static final Pattern BLOCK =
             Pattern.compile("(?ms)^```(\\w+)[^\\n]*\\n(.*?)^```|^## ([^\\n]+)");
     private static final Pattern BIND_PORT = Pattern.compile("([\\d.]*|\\[::1]):(\\d+)\\b");
@@ -37,17 +39,29 @@ record Recipe(String title, String yaml, String template) {
     static final String PROXY_PROTOCOL = "Use the PROXY protocol";
     static final String GRPC = "Load balance gRPC";
     static final String ERROR_PAGE = "Serve a custom 503 error page or a static file";
+    static final String REDIS = "Check the role of a Redis instance";
+    static final String AGENT_HTTPS = "Connect registry-haproxy to the agent over HTTPS";
 
-    /** The sections whose examples need special clients or files. {@link GuidesTest} runs them. */
-    private static final Set<String> SPECIAL_SECTIONS =
-            Set.of(LETS_ENCRYPT, PASSTHROUGH, BASIC_AUTH, PROXY_PROTOCOL, GRPC, ERROR_PAGE);
+    /**
+     * The sections whose examples need special clients or files, each with the number of its first blocks that
+     * {@link GuidesTest} runs.
+     */
+    private static final Map<String, Integer> SPECIAL_SECTIONS = Map.of(
+            LETS_ENCRYPT, 1,
+            PASSTHROUGH, 2,
+            BASIC_AUTH, 1,
+            PROXY_PROTOCOL, 1,
+            GRPC, 1,
+            ERROR_PAGE, 1,
+            REDIS, 1,
+            AGENT_HTTPS, 1);
 
-    /** Returns every YAML block in the other sections of the HAProxy guides. */
+    /** Returns every recipe other than those of the {@link #SPECIAL_SECTIONS}. */
     static List<Recipe> all() throws IOException {
         List<Recipe> recipes = new ArrayList<>();
-        try (var guides = Files.newDirectoryStream(GUIDES, HAPROXY_GUIDES)) {
+        try (var guides = Files.newDirectoryStream(GUIDES, PAGES::matches)) {
             for (Path guide : guides) {
-                recipes.addAll(read(guide, section -> !SPECIAL_SECTIONS.contains(section)));
+                recipes.addAll(read(guide, (section, index) -> index >= SPECIAL_SECTIONS.getOrDefault(section, 0)));
             }
         }
         return recipes;
@@ -55,7 +69,12 @@ record Recipe(String title, String yaml, String template) {
 
     /** Returns the YAML blocks under one second-level heading of a guide. */
     static List<Recipe> of(String guide, String section) throws IOException {
-        return read(GUIDES.resolve(guide), section::equals);
+        return read(GUIDES.resolve(guide), (heading, _) -> heading.equals(section));
+    }
+
+    /** Returns the blocks of any documentation page that {@link RecipesTest} or {@link GuidesTest} runs. */
+    static List<Recipe> on(Path page) throws IOException {
+        return PAGES.matches(page) ? read(page, (_, _) -> true) : List.of();
     }
 
     /** Returns the code block of a guide that starts with the given text. */
@@ -68,17 +87,20 @@ record Recipe(String title, String yaml, String template) {
                 .orElseThrow();
     }
 
-    private static List<Recipe> read(Path guide, Predicate<String> sections) throws IOException {
+    /** Returns the YAML blocks that the filter accepts, given their heading and their index below that heading. */
+    private static List<Recipe> read(Path guide, BiPredicate<String, Integer> filter) throws IOException {
         String document = Files.readString(guide);
         List<Recipe> recipes = new ArrayList<>();
         String heading = "";
+        int index = 0;
         String template = "";
         for (MatchResult block : BLOCK.matcher(document).results().toList()) {
             if (block.group(3) != null) {
                 heading = block.group(3);
+                index = 0;
             } else if (block.group(1).equals("haproxy")) {
                 template = block.group(2);
-            } else if (block.group(1).equals("yaml") && sections.test(heading)) {
+            } else if (block.group(1).equals("yaml") && filter.test(heading, index++)) {
                 long line = document.substring(0, block.start()).lines().count() + 1;
                 String title = guide.getFileName() + ":" + line + ": " + heading;
                 recipes.add(new Recipe(title, block.group(2), template));
@@ -117,6 +139,7 @@ record Recipe(String title, String yaml, String template) {
                 text.replaceAll("(?m)^\\s*(- )?(log .*|user haproxy|group haproxy)\\n", "")
                         .replace("/var/lib/registry-haproxy", directory + "/data")
                         .replace("/etc/haproxy/certs", directory + "/certs/shop.pem")
+                        .replace("/etc/haproxy/ca.pem", directory + "/certs/ca.pem")
                         .replace("/etc/haproxy/pages", directory.toString())
                         .replace("shop.internal", "localhost")
                         // Remove the separate health check port, because the test backends serve

@@ -21,7 +21,7 @@ import registry.haproxy.config.LogSanitizer;
 
 /**
  * The last known instances of one service, and the decision which of them HAProxy serves. It
- * implements "When no instance is healthy" in {@code docs/concepts/haproxy.md}. Not thread-safe.
+ * implements "Kept instances" in {@code docs/reference/haproxy.md}. Not thread-safe.
  */
 final class CachedService {
     /** The time within which checks that fail one after another count as failing together. */

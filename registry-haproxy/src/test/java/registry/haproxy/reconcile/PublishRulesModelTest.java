@@ -31,7 +31,7 @@ import registry.haproxy.render.RouteMaps;
 
 /**
  * Registers and deregisters random instances under generated publish rules, and compares the route
- * maps with a model of {@code docs/guides/haproxy-routing.md}. {@code RoutingModelTest} covers how
+ * maps with a model of {@code docs/reference/haproxy.md}. {@code RoutingModelTest} covers how
  * HAProxy chooses between overlapping entries of a map.
  */
 final class PublishRulesModelTest {
