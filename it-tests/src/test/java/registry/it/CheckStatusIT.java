@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
-import registry.api.json.Json;
+import registry.common.client.RegistryClient.Response;
 import registry.testsupport.RequiresPrograms;
 
 /** Tests how each reader of the catalog treats the status of a check, including statuses that are unknown. */
@@ -139,10 +139,13 @@ final class CheckStatusIT {
     @FieldSource("ROWS")
     void preparedQueryUsesCountedStatus(Row row) throws Exception {
         for (boolean onlyPassing : List.of(true, false)) {
-            String query = "{\"Service\": {\"Service\": \"%s\", \"OnlyPassing\": %s}}".formatted(row.name(), onlyPassing);
-            String id = Json.tree(agent.send("POST", "/v1/query", query).body()).path("ID").asText();
+            String name = row.name() + "-" + onlyPassing;
+            Response created = agent.send("POST", "/v1/query", """
+                    {"Name": "%s", "Service": {"Service": "%s", "OnlyPassing": %s}}
+                    """.formatted(name, row.name(), onlyPassing));
+            assertThat(created.status()).as(created.text()).isEqualTo(200);
 
-            assertThat(agent.getJson("/v1/query/" + id + "/execute").path("Nodes"))
+            assertThat(agent.getJson("/v1/query/" + name + "/execute").path("Nodes"))
                     .as("OnlyPassing=%s", onlyPassing)
                     .hasSize(row.instances(onlyPassing));
         }

@@ -146,6 +146,14 @@ class HealthWatchTest {
         return List.of(new Cause("n1", "id", name, "critical", null, output, 0, List.of()));
     }
 
+    @ParameterizedTest
+    @CsvSource({"critical, failed", "warning, reports a warning", "unknown, reports a warning"})
+    void describesCheckByWhatItsStatusCountsAs(String status, String expected) {
+        run(120, down("web").withCauses(List.of(new Cause("n1", "id", "disk", status, null, "", 0, List.of()))));
+
+        assertThat(texts().getFirst()).contains("check \"disk\" " + expected);
+    }
+
     @Test
     @Tag("verify")
     void neitherRepeatsNorLosesChangesAfterRestartsAndHandlerFailures() {

@@ -81,6 +81,16 @@ class DisappearanceTest {
         assertThat(history("web")).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"passing, true", "warning, true", "unknown, true", "critical, false"})
+    void failureIsAnOutageUnlessServiceWasAlwaysCritical(String firstStatus, boolean isOutage) {
+        register("a", "db", firstStatus);
+        register("a", "db", "critical");
+
+        assertThat(summary().problems().getFirst().symptoms().stream().anyMatch(Symptom::outage))
+                .isEqualTo(isOutage);
+    }
+
     @Test
     void serviceHasItsOwnProblemIfOnlyItsNodeReturns() {
         register("a", "db", "passing");
