@@ -671,6 +671,9 @@ public class MembershipProtocol {
         if (known != null && !known.name().equals(update.name())) {
             return; // A process never changes its name, so this update is invalid.
         }
+        if (update.isLive() && (known == null || !known.isLive()) && isRefutedByIdHolder(update)) {
+            return;
+        }
         MemberRecord displaced = table.displacedBy(update).orElse(null);
         if (displaced != null) {
             if (displacements.hold(update, displaced)) {
@@ -692,6 +695,14 @@ public class MembershipProtocol {
                 dissemination.enqueue(update, from, false);
             }
         }
+    }
+
+    /**
+     * Returns whether a live member with the record's node ID has a higher incarnation. The table compares only
+     * records with the same name, so it would store a copy that runs under another name beside its original.
+     */
+    private boolean isRefutedByIdHolder(MemberRecord record) {
+        return table.findConflicts(record).stream().anyMatch(holder -> holder.incarnation() > record.incarnation());
     }
 
     private boolean isServer() {

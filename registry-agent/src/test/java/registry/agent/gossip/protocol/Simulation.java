@@ -93,7 +93,7 @@ final class Simulation {
         final String name;
         final String nodeName;
         final InetSocketAddress at;
-        final boolean isServer;
+        boolean isServer;
         final Set<Machine> blockedSenders = new HashSet<>();
 
         /** The totals of all processes that have run on this host. */
@@ -103,6 +103,9 @@ final class Simulation {
         final long clockOffset = random.nextInt(1_000);
 
         String nodeId;
+
+        /** The seeds of this host, or null to use the first {@link #joinAddresses} hosts. */
+        @Nullable List<Seed> seeds;
 
         /** The warnings that this host's processes have logged. */
         final List<String> warnings = new ArrayList<>();
@@ -367,6 +370,9 @@ final class Simulation {
     }
 
     private ProtocolEvent seedsOf(Process process) {
+        if (process.machine.seeds != null) {
+            return new ProtocolEvent.Seeds(process.machine.seeds, false, false);
+        }
         return new ProtocolEvent.Seeds(
                 machines.values().stream()
                         .limit(joinAddresses)
