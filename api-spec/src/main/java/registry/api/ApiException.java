@@ -21,7 +21,7 @@ public final class ApiException extends RuntimeException {
         TOO_LARGE(413),
         /** A well-formed request was rejected. Consul reports these errors with status 500. */
         REFUSED(500),
-        /** An agent's node name belongs to another installation of the agent. */
+        /** An agent's node name or node ID belongs to another installation of the agent. */
         NAME_RESERVED(500),
         NO_LEADER(500),
         /**

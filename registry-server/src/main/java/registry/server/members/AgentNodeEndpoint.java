@@ -114,7 +114,7 @@ public record AgentNodeEndpoint(ServerContext server) {
                 || CatalogFeature.canRead(caller, node, service);
     }
 
-    private ApiResponse register(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse register(State state, Authorizer caller, ServerRequest request) {
         var registration =
                 RequestBodyDecoder.readInternal(request.body(), CatalogRegistration.class);
         Optional<Node> predecessor = protectedPredecessor(state, registration, request.name());
@@ -128,6 +128,16 @@ public record AgentNodeEndpoint(ServerContext server) {
                     ApiException.Kind.NAME_RESERVED,
                     "the node name %s belongs to a live agent with another node ID"
                             .formatted(registration.node()));
+        }
+        Node idHolder = CatalogMembers.idHolder(
+                state,
+                server.members().all(),
+                server.config().nodeName(),
+                registration.id(),
+                registration.node(),
+                registration.address());
+        if (idHolder != null) {
+            throw new ApiException(ApiException.Kind.NAME_RESERVED, CatalogMembers.idConflictAdvice(idHolder));
         }
         var command =
                 CatalogOp.Register.fromAgent(

@@ -42,6 +42,7 @@ import registry.server.state.StateView;
  *   <li>Gossip cannot move, replace or remove a {@linkplain #isProtected protected} node. A member
  *       that would do so is reported as failed until {@link AgentNodeEndpoint} has changed the
  *       node.
+ *   <li>A live member is not registered while a node with another name {@linkplain #idHolder holds} its ID.
  * </ol>
  *
  * <p>Rules 1 and 4 report a live member as left or failed only after {@link #CONFIRMATION_DELAY},
@@ -58,6 +59,7 @@ public final class CatalogMembers {
     private final StateStore store;
     private final ClusterMembers cluster;
     private final AclConfig acl;
+    private final String self;
     private final FailureTimeouts timeouts;
     private final Clock clock;
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
@@ -73,12 +75,14 @@ public final class CatalogMembers {
             StateStore store,
             Consensus consensus,
             AclConfig acl,
+            String self,
             FailureTimeouts timeouts,
             Clock clock) {
         this.gossip = gossip;
         this.store = store;
         this.cluster = new ClusterMembers(consensus);
         this.acl = acl;
+        this.self = self;
         this.timeouts = timeouts;
         this.clock = clock;
     }
@@ -103,6 +107,7 @@ public final class CatalogMembers {
         List<Peer> view = new ArrayList<>();
         for (Peer member : members) {
             Node node = CatalogTable.node(catalog, member.name());
+            Node idHolder = idHolder(catalog, members, self, member.id(), member.name(), member.address());
             boolean isAlive = member.state() == State.ALIVE;
             State departed = isProtected(catalog, member.name()) ? State.FAILED : State.LEFT;
             if (isAlive && acl.enabled() && claimsExternalNode(catalog, node, member)) {
@@ -135,15 +140,55 @@ public final class CatalogMembers {
                                     : timeouts.otherClusterTimeout();
                     view.add(after(delay, member, departed, conflicts));
                 }
+            } else if (idHolder != null) {
+                // The holder's failure in the catalog does not wake the reconciler, so request another run.
+                conflicts.put(member.name(), clock.nanos());
+                warn(member, idConflictAdvice(idHolder));
             } else if (seesOtherCluster && member.clusterId().isEmpty()) {
                 view.add(withState(member, State.STARTING));
-
             } else {
                 view.add(member);
             }
         }
         conflictSince = conflicts;
         return view;
+    }
+
+    /**
+     * Returns the node that an agent's registration would rename although that node's own agent may still be running,
+     * or null if there is none. A copy of a data directory looks like a renamed agent, so a node holds its ID:
+     *
+     * <ul>
+     *   <li>while gossip lists it as running;
+     *   <li>against an agent at another address, until it has failed in the catalog. Gossip is not enough, because a
+     *       new leader may hear of a copy first. The leader's own agent need not wait, because it has proved to be the
+     *       cluster's server, and neither does the first agent of a node that was imported from Consul.
+     * </ul>
+     *
+     * @param leader the leader's node name
+     */
+    static @Nullable Node idHolder(
+            StateView catalog, List<Peer> members, String leader, String id, String name, String address) {
+        Node node = id.isEmpty() ? null : CatalogTable.nodeById(catalog, id);
+        if (node == null || Keys.fold(node.node()).equals(Keys.fold(name))) {
+            return null;
+        }
+        boolean isListed = members.stream()
+                .filter(member -> member.state() != State.FAILED && member.state() != State.LEFT)
+                .anyMatch(member -> member.name().equalsIgnoreCase(node.node()) && member.id().equalsIgnoreCase(id));
+        boolean mayRunElsewhere = !node.address().equals(address)
+                && CatalogTable.hasSerfHealth(catalog, node.node())
+                && !CatalogTable.hasFailed(catalog, node.node())
+                && !name.equalsIgnoreCase(leader)
+                && catalog.index(IndexKeys.awaited(node.node())) == 0;
+        return isListed || mayRunElsewhere ? node : null;
+    }
+
+    static String idConflictAdvice(Node holder) {
+        return ("node ID %s belongs to node %s at %s, which has not failed. If that node was renamed, the new name is "
+                        + "registered when the old one fails or is deregistered. If its data directory was copied, "
+                        + "stop the agent that has the copy")
+                .formatted(holder.id(), holder.node(), holder.address());
     }
 
     /**

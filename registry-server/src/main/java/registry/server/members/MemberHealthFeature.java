@@ -26,6 +26,7 @@ public final class MemberHealthFeature implements Feature {
                         server.store(),
                         server.consensus(),
                         config.acl(),
+                        config.nodeName(),
                         config.failureTimeouts(),
                         server.clock());
         var reconciler =

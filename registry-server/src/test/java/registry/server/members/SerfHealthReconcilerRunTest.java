@@ -8,7 +8,6 @@ import static registry.common.identity.MembershipView.State.LEFT;
 import static registry.server.TestServer.RECONNECT_TIMEOUT;
 
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
@@ -29,7 +28,6 @@ import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.os.HeapMonitor;
-import registry.common.task.Clock;
 import registry.server.TestServer.FakeMembers;
 import registry.server.acl.AclOp;
 import registry.server.acl.NodeToken;
@@ -83,7 +81,7 @@ class SerfHealthReconcilerRunTest {
         var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withTrustedMembers(true);
         var consensus = new LocalConsensus(fsm);
         consensus.setClusterId("ours");
-        var members = new CatalogMembers(gossip, store, consensus, acl, timeouts, clock);
+        var members = new CatalogMembers(gossip, store, consensus, acl, "n1", timeouts, clock);
         reconciler =
                 new SerfHealthReconciler(
                         store, catalog, members, "n1", reconnectTimeout, timeouts, clock);
@@ -343,40 +341,5 @@ class SerfHealthReconcilerRunTest {
             concurrentWrites.remove().run();
         }
         return result;
-    }
-
-    /** A manual clock that runs probes and registrations on the calling thread. */
-    private static final class InlineClock implements Clock {
-        private long nanos;
-
-        @Override
-        public long nanos() {
-            return nanos;
-        }
-
-        @Override
-        public Instant now() {
-            return Instant.EPOCH.plusNanos(nanos);
-        }
-
-        @Override
-        public long millis() {
-            return now().toEpochMilli();
-        }
-
-        @Override
-        public Timer after(Duration delay, Runnable task) {
-            throw new UnsupportedOperationException();
-        }
-
-        @Override
-        public void sleep(Duration delay) {
-            nanos += delay.toNanos();
-        }
-
-        @Override
-        public void start(String name, Runnable task) {
-            task.run();
-        }
     }
 }
