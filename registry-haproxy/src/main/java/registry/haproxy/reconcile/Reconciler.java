@@ -385,7 +385,8 @@ public final class Reconciler implements AutoCloseable {
                 .filter(Objects::nonNull)
                 .forEach(problems::add);
         if (reload.rejection() != null) {
-            problems.add(reload.rejection().reason());
+            // The status shows only the first problem, and a failed reload can be the cause of the others.
+            problems.addFirst(reload.rejection().reason());
         }
         Plan plan = lastPlan;
         monitor.update(

@@ -259,6 +259,18 @@ class ReconcilerTest {
     }
 
     @Test
+    void reportsFailedReloadInsteadOfTheRejectedCommandThatNeedsIt() throws IOException {
+        Files.delete(directory.resolve("run"));
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 2 0 0 9 80 6 0 6\n")
+                .reply("set server a/srv1 weight 1", "Backend is using a static LB algorithm");
+        setInstances("a", 1);
+        setInstances("b");
+        clock.advance(Duration.ofSeconds(10));
+        assertThat(haproxy.changes()).contains("set server a/srv1 weight 1");
+        assertThat(status.problem()).startsWith("haproxy.socket: directory does not exist");
+    }
+
+    @Test
     void backsUpManualEditBeforeOverwriting() throws IOException {
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
         List.of("a", "b").forEach(this::setInstances);
