@@ -11,11 +11,17 @@ import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Difference;
+import registry.api.HaproxyReport.ServerState;
 import registry.api.json.Json;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.runtime.Slot;
@@ -285,6 +291,46 @@ class HaproxyMainTest {
             process.destroy();
             process.waitFor(WAIT_SECONDS, SECONDS);
         }
+    }
+
+    @Test
+    void reportsFailingInstancesButNotFormerAddressOfHostName() throws Exception {
+        Path hosts = Files.writeString(directory.resolve("hosts"), "127.0.0.5 db.example\n");
+        writeConfig("  db: {bind: '127.0.0.1:%d', hostnames: true, resolve_interval: 2s}".formatted(other));
+        int idlePort = RealHaproxy.freePort();
+        registry.putWith("db", "idle", idlePort, "\"Weights\":{\"Passing\":0,\"Warning\":0}");
+        String idle = "127.0.0.1:" + idlePort;
+        Process process = run(directory.resolve("log"));
+        try (var db = new BackendServer("db")) {
+            registry.put("db", "moving", "db.example", db.port());
+            String former = "127.0.0.5:" + db.port();
+            String current = "127.0.0.1:" + db.port();
+            awaitDb(backend -> downAddresses(backend).equals(Set.of(idle, former)));
+
+            Files.writeString(hosts, "127.0.0.1 db.example\n");
+            Backend moved = awaitDb(backend -> backend.up() == 1);
+            assertThat(downAddresses(moved)).containsExactly(idle);
+            assertThat(moved.differences()).hasSize(1);
+            assertThat(List.of(moved.instances(), moved.down())).containsExactly(2, 1);
+
+            db.kill();
+            assertThat(downAddresses(awaitDb(backend -> backend.up() == 0))).containsOnly(idle, current);
+        } finally {
+            process.destroy();
+            process.waitFor(WAIT_SECONDS, SECONDS);
+        }
+    }
+
+    private Backend awaitDb(Predicate<Backend> condition) {
+        return await().ignoreExceptions()
+                .until(() -> StatusBoard.read(directory.resolve("data")).orElseThrow().services().get(1), condition);
+    }
+
+    private static Set<String> downAddresses(Backend backend) {
+        return backend.differences().stream()
+                .filter(difference -> difference.state() == ServerState.DOWN)
+                .map(Difference::address)
+                .collect(Collectors.toSet());
     }
 
     private JsonNode savedReport() throws IOException {

@@ -9,10 +9,16 @@ package registry.haproxy.catalog;
  * @param name the node name and service ID in the form {@code node/id}, escaped for display
  * @param subset the 1-based position of the instance's subset in the service's {@code split}, or
  *     {@link #NO_SUBSET} if the instance matches no subset
+ * @param isFormerAddress whether the instance's host name no longer resolves to the endpoint; see
+ *     {@link HostAddresses#held}
  */
 public record DesiredServer(
-        Endpoint endpoint, int weight, boolean draining, String name, int subset) {
+        Endpoint endpoint, int weight, boolean draining, String name, int subset, boolean isFormerAddress) {
     static final int NO_SUBSET = 0;
+
+    public DesiredServer(Endpoint endpoint, int weight, boolean draining, String name, int subset) {
+        this(endpoint, weight, draining, name, subset, /* isFormerAddress= */ false);
+    }
 
     public DesiredServer(Endpoint endpoint, int weight, boolean draining, String name) {
         this(endpoint, weight, draining, name, NO_SUBSET);
@@ -23,6 +29,10 @@ public record DesiredServer(
     }
 
     DesiredServer withWeight(int newWeight) {
-        return new DesiredServer(endpoint, newWeight, draining, name, subset);
+        return new DesiredServer(endpoint, newWeight, draining, name, subset, isFormerAddress);
+    }
+
+    DesiredServer asFormerAddress() {
+        return new DesiredServer(endpoint, 0, draining, name, subset, /* isFormerAddress= */ true);
     }
 }

@@ -25,6 +25,7 @@ import registry.haproxy.runtime.Slot;
 /**
  * The comparison of a backend's desired instances with its servers in HAProxy.
  *
+ * @param view the desired state, without the former addresses of host names that are down
  * @param slots the backend's servers, as HAProxy last reported them
  * @param servers the desired instances that HAProxy has
  */
@@ -37,9 +38,15 @@ record ServerComparison(
                 .forEach(slot -> serving.merge(slot.endpoint(), slot, (a, b) -> a.isUp() ? a : b));
         List<Difference> differences = new ArrayList<>();
         List<Server> servers = new ArrayList<>();
+        List<DesiredServer> instances = new ArrayList<>();
         for (DesiredServer server : view.instances()) {
             String address = server.endpoint().toString();
             Slot slot = serving.remove(server.endpoint());
+            if (server.isFormerAddress() && slot != null && !slot.isUp()) {
+                // The instance has moved, so this is not a failure.
+                continue;
+            }
+            instances.add(server);
             if (slot == null) {
                 differences.add(new Difference(server.name(), address, MISSING, "", false));
                 continue;
@@ -63,7 +70,7 @@ record ServerComparison(
                 .forEach(each ->
                         differences.add(
                                 new Difference(each.name(), "", SKIPPED, each.reason(), false)));
-        return new ServerComparison(view, slots, servers, differences);
+        return new ServerComparison(view.withInstances(instances), slots, servers, differences);
     }
 
     private static ServerState stateOf(Slot slot) {
