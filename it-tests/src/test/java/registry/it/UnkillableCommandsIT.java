@@ -9,10 +9,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -127,22 +129,52 @@ final class UnkillableCommandsIT {
         try (AgentProcess agent = agent().start()) {
             register(agent, "first", script, "10m", 0);
             command.awaitRuns(1);
-            register(agent, "first", script, "11m", 0);
+            register(agent, "first", script, "1s", 0);
             command.assertOnlyRunIsReported(() -> output(agent, "first"));
 
             agent.put("/v1/agent/check/deregister/first", "");
-            register(agent, "tolerant", script, "10m", 1000);
+            register(agent, "tolerant", script, "1s", 1000);
             awaitStatus(agent, "tolerant", "warning");
 
-            List<String> args = List.of("sh", "-c", script);
-            agent.reconfigure("check", Map.of("name", "file", "args", args, "interval", "1s"));
-            agent.put("/v1/agent/reload", "");
+            reloadFileCheck(agent, script, "1s");
             command.assertOnlyRunIsReported(() -> output(agent, "file"));
 
             command.release();
             awaitStatus(agent, "tolerant", "passing");
             awaitStatus(agent, "file", "passing");
             assertThat(agent.log()).containsOnlyOnce("failed to kill command");
+        }
+    }
+
+    @Test
+    void runOfEditedCheckFailsNoCheckWithinItsTimeoutAndIsNotStartedAgain() throws Exception {
+        var command = new HungCommand();
+        String script = command.script.toString();
+        try (AgentProcess agent = agent().start()) {
+            reloadFileCheck(agent, script, "10m");
+            command.awaitRuns(1);
+            reloadFileCheck(agent, script, "11m");
+            register(agent, "untouched", script, "10m", 0);
+
+            // Three failures of a check with a short timeout show that the others have had time to fail.
+            register(agent, "short", script, "1s", 3);
+            awaitStatus(agent, "short", "critical");
+            for (String id : List.of("file", "untouched")) {
+                assertThat(check(agent, id).path("Status").asText()).as(output(agent, id)).isEqualTo("passing");
+            }
+
+            register(agent, "during-reloads", script, "1s", 3);
+            var minutes = new AtomicInteger(11);
+            await().pollInterval(Duration.ofMillis(500)).until(() -> {
+                reloadFileCheck(agent, script, minutes.incrementAndGet() + "m");
+                return check(agent, "during-reloads").path("Status").asText().equals("critical");
+            });
+            assertThat(command.pids()).hasSize(1);
+
+            command.release();
+            for (String id : List.of("file", "untouched")) {
+                await().until(() -> output(agent, id).contains("127.0.0.1:1"));
+            }
         }
     }
 
@@ -257,6 +289,14 @@ final class UnkillableCommandsIT {
                         .put("FailuresBeforeWarning", Math.min(1, failuresBeforeCritical))
                         .put("FailuresBeforeCritical", failuresBeforeCritical);
         agent.put("/v1/agent/check/register", Json.write(check));
+    }
+
+    private static void reloadFileCheck(AgentProcess agent, String script, String timeout) throws Exception {
+        List<String> args = List.of("sh", "-c", script);
+        agent.reconfigure(
+                "check",
+                Map.of("name", "file", "args", args, "interval", "1s", "timeout", timeout, "status", "passing"));
+        agent.put("/v1/agent/reload", "");
     }
 
     private static JsonNode check(AgentProcess agent, String id) throws Exception {

@@ -40,27 +40,32 @@ public final class Subprocesses {
      * Runs a command, and collects its stdout and stderr in {@code output}. A timeout or an
      * interrupt kills the command.
      *
+     * <p>If an earlier run could not be killed, first waits until it exits or has run for {@code timeout}. That run
+     * may be healthy, because editing a check also kills its command.
+     *
      * @return the exit status, or empty after a timeout
-     * @throws IOException if {@link #start} fails
+     * @throws IOException for the same reasons as {@link #start}
      */
     public static OptionalInt run(
             List<String> key, ProcessBuilder command, Duration timeout, OutputTail output)
             throws IOException, InterruptedException {
-        Process process = start(key, command.redirectErrorStream(true));
+        SURVIVORS.requireNone(key, timeout);
+        Process process = DiskIo.call(command.redirectErrorStream(true)::start);
+        long startNanos = System.nanoTime();
         Thread reader = output.read(process.getInputStream());
         try {
             if (!process.waitFor(timeout)) {
-                kill(key, process);
+                kill(key, process, startNanos);
                 reader.join(OUTPUT_DRAIN_TIMEOUT);
                 return OptionalInt.empty();
             }
             if (!reader.join(OUTPUT_DRAIN_TIMEOUT)) {
                 // A child process still holds the output pipe open.
-                kill(key, process);
+                kill(key, process, startNanos);
             }
             return OptionalInt.of(process.exitValue());
         } catch (InterruptedException e) {
-            kill(key, process);
+            kill(key, process, startNanos);
             throw e;
         }
     }
@@ -73,7 +78,7 @@ public final class Subprocesses {
      */
     public static Process start(List<String> key, ProcessBuilder command)
             throws IOException, InterruptedException {
-        SURVIVORS.requireNone(key);
+        SURVIVORS.requireNone(key, Duration.ZERO);
         return DiskIo.call(command::start);
     }
 
@@ -125,6 +130,10 @@ public final class Subprocesses {
      * If the process has already exited, kills only its group, and ignores any surviving daemons.
      */
     public static void kill(List<String> key, Process process) {
+        kill(key, process, System.nanoTime());
+    }
+
+    private static void kill(List<String> key, Process process, long startNanos) {
         if (!process.isAlive()) {
             killGroup(process);
             return;
@@ -138,7 +147,7 @@ public final class Subprocesses {
                                 .isPresent())
                 .forEach(others::add);
         others.forEach(ProcessHandle::destroyForcibly);
-        SURVIVORS.add(key, process, others);
+        SURVIVORS.add(key, process, others, startNanos);
     }
 
     private static void killGroup(Process process) {

@@ -28,8 +28,14 @@ final class Survivors {
             List<String> key,
             Process child,
             List<ProcessHandle> others,
-            long deadlineNanos,
+            long startNanos,
+            long killNanos,
             AtomicBoolean isLogged) {
+        boolean isOverdue(Duration runTimeout) {
+            long now = System.nanoTime();
+            return now - killNanos >= EXIT_TIMEOUT.toNanos() && now - startNanos >= runTimeout.toNanos();
+        }
+
         List<Long> runningPids() {
             // Unlike a handle, a Process does not depend on /proc, which may hide other users.
             return Stream.concat(
@@ -43,25 +49,27 @@ final class Survivors {
     private final ConcurrentLinkedQueue<KilledRun> runs = new ConcurrentLinkedQueue<>();
 
     /** Records the processes of a run that was just killed. */
-    void add(List<String> key, Process child, List<ProcessHandle> others) {
+    void add(List<String> key, Process child, List<ProcessHandle> others, long startNanos) {
         runs.removeIf(run -> run.runningPids().isEmpty());
-        long deadlineNanos = System.nanoTime() + EXIT_TIMEOUT.toNanos();
-        runs.add(new KilledRun(key, child, others, deadlineNanos, new AtomicBoolean()));
+        runs.add(new KilledRun(key, child, others, startNanos, System.nanoTime(), new AtomicBoolean()));
     }
 
-    /** Throws if a run with this key has survivors. Waits for runs that were just killed. */
-    void requireNone(List<String> key) throws StillRunningException, InterruptedException {
+    /**
+     * Throws if a run with this key has survivors. First waits for runs that were just killed, or that started less
+     * than {@code runTimeout} ago.
+     */
+    void requireNone(List<String> key, Duration runTimeout) throws StillRunningException, InterruptedException {
         for (KilledRun run : runs) {
             if (run.key().equals(key)) {
-                requireExit(run);
+                requireExit(run, runTimeout);
                 runs.remove(run);
             }
         }
     }
 
-    private static void requireExit(KilledRun run)
+    private static void requireExit(KilledRun run, Duration runTimeout)
             throws StillRunningException, InterruptedException {
-        while (System.nanoTime() - run.deadlineNanos() < 0 && !run.runningPids().isEmpty()) {
+        while (!run.isOverdue(runTimeout) && !run.runningPids().isEmpty()) {
             Thread.sleep(POLL_INTERVAL);
         }
         String pids =

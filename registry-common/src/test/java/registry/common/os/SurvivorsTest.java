@@ -1,11 +1,15 @@
 package registry.common.os;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import registry.testsupport.RequiresPrograms;
@@ -26,14 +30,28 @@ class SurvivorsTest {
     @Test
     void blocksOnlyTheSameKeyUntilEveryRunHasExited() throws Exception {
         List<Process> runs = List.of(start("cat"), start("cat"));
-        runs.forEach(run -> survivors.add(KEY, run, List.of()));
+        runs.forEach(run -> survivors.add(KEY, run, List.of(), System.nanoTime()));
 
-        survivors.requireNone(List.of("probe", "b"));
+        survivors.requireNone(List.of("probe", "b"), Duration.ZERO);
         for (Process run : runs) {
             assertBlockedBy(run.pid());
             run.destroyForcibly().waitFor();
         }
-        survivors.requireNone(KEY);
+        survivors.requireNone(KEY, Duration.ZERO);
+    }
+
+    @Test
+    void waitsForRunOnlyIfItIsYoungerThanCallersTimeout() throws Exception {
+        long anHourAgo = System.nanoTime() - Duration.ofHours(1).toNanos();
+        Process run = start("cat");
+        survivors.add(KEY, run, List.of(), anHourAgo);
+
+        assertThatThrownBy(() -> survivors.requireNone(KEY, Duration.ofMinutes(59)))
+                .isInstanceOf(StillRunningException.class);
+
+        CompletableFuture.delayedExecutor(200, TimeUnit.MILLISECONDS).execute(run::destroyForcibly);
+        survivors.requireNone(KEY, Duration.ofHours(2));
+        assertThat(run.isAlive()).isFalse();
     }
 
     @Test
@@ -48,7 +66,7 @@ class SurvivorsTest {
         descendant.destroyForcibly();
         awaitMainThreadExit(descendant);
 
-        survivors.requireNone(KEY);
+        survivors.requireNone(KEY, Duration.ZERO);
     }
 
     @Test
@@ -83,7 +101,7 @@ class SurvivorsTest {
     }
 
     private void addDescendant(ProcessHandle descendant) throws IOException {
-        survivors.add(KEY, start("true").onExit().join(), List.of(descendant));
+        survivors.add(KEY, start("true").onExit().join(), List.of(descendant), System.nanoTime());
     }
 
     private static void awaitMainThreadExit(ProcessHandle process) {
@@ -91,7 +109,7 @@ class SurvivorsTest {
     }
 
     private void assertBlockedBy(long pid) {
-        assertThatThrownBy(() -> survivors.requireNone(KEY))
+        assertThatThrownBy(() -> survivors.requireNone(KEY, Duration.ZERO))
                 .isInstanceOf(StillRunningException.class)
                 .hasMessageEndingWith("pid=" + pid);
     }
