@@ -77,6 +77,7 @@
     <!-- -DskipTests skips all tests. -DskipUnitTests still runs the integration tests. -->
     <skipTests>false</skipTests>
     <skipUnitTests>${skipTests}</skipUnitTests>
+    <skipITs>${skipTests}</skipITs>
     <!-- The Makefile changes this property to select the tests of each tier. -->
     <registry.excludedGroups>soak,bench,native</registry.excludedGroups>
     <registry.reports>${maven.multiModuleProjectDirectory}/target/maven-reports</registry.reports>
