@@ -373,7 +373,7 @@ final class ControllerFaultTest extends ControllerFixture {
     void reportsMasterSocketThatIsMissing() throws Exception {
         start(web(""));
         await().until(() -> status().contains("\"inSync\": true"));
-        Files.delete(directory.resolve("master.sock"));
+        deleteMasterSocket();
         await().until(() -> status().contains("master is not responding"));
     }
 

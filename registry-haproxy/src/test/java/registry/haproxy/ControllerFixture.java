@@ -259,6 +259,12 @@ abstract class ControllerFixture {
                 .until(() -> master().processes(), processes -> processes.pid() > 0);
     }
 
+    /** Deletes the master socket. Waits for the master first, because it recreates the socket while it starts. */
+    void deleteMasterSocket() throws IOException {
+        processes();
+        Files.delete(directory.resolve("master.sock"));
+    }
+
     long masterPid() {
         try {
             return master().processes().pid();

@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Set;
 import javax.net.ServerSocketFactory;
@@ -263,7 +262,7 @@ final class ServerReuseTest extends ControllerFixture {
             registry.put("web", "w", "", old.port());
             start(web("slots: 1"));
             awaitUp(old);
-            Files.delete(directory.resolve("master.sock"));
+            deleteMasterSocket();
             registry.put("web", "w", "", next.port());
             awaitUp(next);
         }
