@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import registry.common.harness.CleanupReaper;
+import registry.testsupport.Prerequisites;
 
 /**
  * Utilities for running the commands of the unpacked distribution. The system property {@code
@@ -55,6 +56,13 @@ public final class Launcher {
     /** Returns the path of {@code bin/registry-haproxy}. */
     public static Path registryHaproxy() {
         return home().resolve("bin/registry-haproxy");
+    }
+
+    /** Returns the path of the real Consul that {@code dev/install/consul.sh} provides, or skips the test. */
+    public static Path consul() {
+        Result found = run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
+        Prerequisites.require(found.exit() == 0, "Consul binary is not available: " + found.err());
+        return Path.of(found.out().strip());
     }
 
     /**

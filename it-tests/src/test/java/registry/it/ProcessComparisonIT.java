@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.testsupport.Prerequisites;
 
 /**
  * Compares what child processes and process tools see of registry and of a real Consul, when each
@@ -40,14 +39,10 @@ final class ProcessComparisonIT {
 
     @Test
     void childrenSeeSameSettingsAndParentAsWithConsul() throws IOException {
-        Launcher.Result consul =
-                Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
-        Prerequisites.require(
-                consul.exit() == 0, "Consul binary is not available: " + consul.err());
-
+        Path consul = Launcher.consul();
         assertThat(observe(Launcher.registry()))
                 .contains("check: home=b", "handler: home=b")
-                .containsExactlyInAnyOrderElementsOf(observe(Path.of(consul.out().strip())));
+                .containsExactlyInAnyOrderElementsOf(observe(consul));
     }
 
     private List<String> observe(Path executable) throws IOException {

@@ -11,7 +11,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
-import registry.testsupport.Prerequisites;
 import registry.testsupport.RequiresPrograms;
 
 /**
@@ -25,10 +24,7 @@ final class RandomCallsIT {
 
     @BeforeAll
     static void findConsul() {
-        Launcher.Result found =
-                Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
-        Prerequisites.require(found.exit() == 0, "Consul binary is not available: " + found.err());
-        consul = found.out().strip();
+        consul = Launcher.consul().toString();
     }
 
     @Test

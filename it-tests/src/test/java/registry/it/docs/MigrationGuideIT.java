@@ -421,10 +421,7 @@ final class MigrationGuideIT {
 
     private void prepareConsul(Cluster.Builder plan) {
         Prerequisites.requirePrograms("curl", "jq");
-        Launcher.Result found =
-                Launcher.run(List.of("sh", "../dev/install/consul.sh"), Map.of(), "");
-        Prerequisites.require(found.exit() == 0, "Consul binary is not available: " + found.err());
-        Path consul = Path.of(found.out().strip());
+        Path consul = Launcher.consul();
         operator.fillIn("/usr/bin/registry", Launcher.registry());
         operator.fillIn("runuser -u consul -- ", "");
         operator.useToken(TOKEN);

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Compression;
 import org.xbill.DNS.DClass;
+import org.xbill.DNS.DNSOutput;
 import org.xbill.DNS.NSRecord;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.Rcode;
@@ -42,9 +45,19 @@ record AuthoritativeAnswers(
     /**
      * A query for a name in this domain.
      *
-     * @param depth the number of CNAMEs that were followed to reach this name
+     * @param parent the lookup whose CNAME or SRV record points to this name, or null for the client's question
      */
-    record Lookup(Name name, int type, ResponseTruncator sizeLimit, DnsPeer client, int depth) {}
+    record Lookup(Name name, int type, ResponseTruncator sizeLimit, DnsPeer client, @Nullable Lookup parent) {
+        /** Returns the number of records that were followed to reach this name. */
+        int depth() {
+            return parent == null ? 0 : parent.depth() + 1;
+        }
+
+        /** Returns whether a name is already part of the CNAME chain. The name of an SRV question is not. */
+        boolean isInChain(Name host) {
+            return (type != Type.SRV && name.equals(host)) || (parent != null && parent.isInChain(host));
+        }
+    }
 
     /** Returns {@code DATACENTER.DOMAIN}, the suffix of node and service names. */
     String datacenterSuffix() {
@@ -61,7 +74,13 @@ record AuthoritativeAnswers(
                     response.additional.addAll(server.extras());
                 }
             }
-            case Type.NS -> response.groups.addAll(nameServers());
+            case Type.NS -> {
+                // NS records below the apex would claim a delegation, which BIND rejects.
+                if (!lookup.name().equals(name)) {
+                    return answerName(lookup);
+                }
+                response.groups.addAll(nameServers());
+            }
             case Type.AXFR, Type.IXFR -> {
                 return new ResponseBuilder(Rcode.NOTIMP, false);
             }
@@ -211,12 +230,14 @@ record AuthoritativeAnswers(
         var seen = new HashSet<Object>();
         var random = ThreadLocalRandom.current();
         RecordTarget firstHost = null;
+        boolean hasIp = false;
         for (int i = 0; i < chosen.length; i++) {
             // Shuffle lazily (Fisher-Yates), so that only as many instances are drawn as are
             // needed.
             int drawn = shuffle ? i + random.nextInt(chosen.length - i) : i;
-            DnsInstance instance = chosen[drawn];
+            DnsInstance instance = chosen[drawn].forName(lookup.name());
             chosen[drawn] = chosen[i];
+            hasIp |= instance.target().ip() != null;
             if (type != Type.SRV && instance.target().ip() == null) {
                 firstHost = firstHost == null ? instance.target() : firstHost;
                 continue;
@@ -241,9 +262,9 @@ record AuthoritativeAnswers(
                 response.add(record, hostResolver.apply(instance.target(), lookup));
             }
         }
-        // A CNAME must be the only record of its name (RFC 2181, section 10.1). As in Consul, IP
-        // addresses take precedence.
-        if (response.groups.isEmpty() && firstHost != null) {
+        // A CNAME must be the only record of its name (RFC 2181, section 10.1), and a resolver that has cached it uses
+        // it for every type. It would therefore hide the IP addresses of either family.
+        if (!hasIp && firstHost != null) {
             response.add(Objects.requireNonNull(firstHost.record(lookup.name(), type, ttl)));
             hostResolver.apply(firstHost, lookup).forEach(response::add);
         }
@@ -273,14 +294,16 @@ record AuthoritativeAnswers(
     }
 
     private static Record srvRecord(Name name, long ttl, DnsInstance instance) {
-        return new SRVRecord(
-                name,
-                DClass.IN,
-                ttl,
-                SRV_PRIORITY,
-                instance.weight(),
-                instance.port(),
-                instance.targetName());
+        return new SRVRecord(name, DClass.IN, ttl, SRV_PRIORITY, instance.weight(), instance.port(), instance.targetName()) {
+            // RFC 2782 forbids compressing the target, but the names of the additional records may point to it.
+            @Override
+            protected void rrToWire(DNSOutput out, @Nullable Compression names, boolean canonical) {
+                super.rrToWire(out, names, canonical);
+                if (names != null) {
+                    names.add(out.current() - getTarget().length(), getTarget());
+                }
+            }
+        };
     }
 
     // SOA and NS records

@@ -121,7 +121,7 @@ final class DnsQueryHandler {
             }
             var lookup =
                     new AuthoritativeAnswers.Lookup(
-                            question.getName(), question.getType(), sizeLimit, client, 0);
+                            question.getName(), question.getType(), sizeLimit, client, /* parent= */ null);
             byte[] answer = sizeLimit.encode(query, zone.answer(lookup), config);
             domainQueries.measureSince(startNanos);
             return answer;
@@ -242,32 +242,23 @@ final class DnsQueryHandler {
     }
 
     /**
-     * Resolves a target's host name from the catalog or through the recursors. Returns an empty
-     * list if the target is an IP address or cannot be resolved. Also returns an empty list for a
-     * CNAME query, or if the CNAME chain has reached its length limit.
+     * Resolves a target's host name from the catalog or through the recursors. Returns an empty list if the target is
+     * an IP address or cannot be resolved. Also returns an empty list for a CNAME query, and where a CNAME chain would
+     * loop or exceed its length limit.
      */
     private List<Record> resolveHost(RecordTarget target, AuthoritativeAnswers.Lookup lookup) {
         Name host = target.host();
-        if (host == null || lookup.depth() >= MAX_CNAME_DEPTH || lookup.type() == Type.CNAME) {
+        if (host == null || lookup.type() == Type.CNAME || lookup.depth() >= MAX_CNAME_DEPTH || lookup.isInChain(host)) {
             return List.of();
         }
-        int type =
-                switch (lookup.type()) {
-                    case Type.ANY, Type.TXT, Type.SRV -> Type.A;
-                    default -> lookup.type();
-                };
+        int type = lookup.type() == Type.SRV || lookup.type() == Type.TXT ? Type.ANY : lookup.type();
         AuthoritativeAnswers zone = zoneOf(host);
         if (zone != null) {
-            var next =
-                    new AuthoritativeAnswers.Lookup(
-                            host,
-                            type,
-                            ResponseTruncator.tcp(type),
-                            lookup.client(),
-                            lookup.depth() + 1);
+            var next = new AuthoritativeAnswers.Lookup(host, type, ResponseTruncator.tcp(type), lookup.client(), lookup);
             try {
                 return zone.answer(next).groups.stream()
                         .map(ResponseBuilder.Group::answer)
+                        .filter(record -> record.getType() != Type.TXT)
                         .toList();
             } catch (ApiException e) {
                 // The host may be in an unreachable datacenter. The rest of the answer is valid.
@@ -278,7 +269,8 @@ final class DnsQueryHandler {
         if (!recursors.isConfigured()) {
             return List.of();
         }
-        Message query = Message.newQuery(Record.newRecord(host, type, DClass.IN));
+        // Many servers do not answer ANY queries (RFC 8482).
+        Message query = Message.newQuery(Record.newRecord(host, type == Type.ANY ? Type.A : type, DClass.IN));
         try {
             // Over UDP and without EDNS, the response has at most 512 bytes.
             DnsPacket answer = forward(new DnsPacket(query.toWire()), false, lookup.client());

@@ -15,10 +15,7 @@ final class ResponseBuilder {
     final List<Group> groups = new ArrayList<>();
     final List<Record> authority = new ArrayList<>();
 
-    /**
-     * The additional records that do not belong to a particular answer. They stay in the response
-     * when answers are dropped.
-     */
+    /** The additional records that do not belong to a particular answer. Truncation drops them first. */
     final List<Record> additional = new ArrayList<>();
 
     final int rcode;

@@ -1,7 +1,6 @@
 package registry.agent.dns;
 
 import java.io.ByteArrayOutputStream;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -94,25 +93,38 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
                         / (type == Type.SRV ? MIN_SRV_RECORD_BYTES : MIN_ADDRESS_RECORD_BYTES));
     }
 
-    /** Encodes a response, dropping answers from the end until it fits. */
+    /**
+     * Encodes a response, and shortens it until it fits:
+     *
+     * <ol>
+     *   <li>Drop the optional additional records, such as metadata. As in Consul, each SRV target keeps one address,
+     *       because some clients do not look targets up. This step does not set the TC flag (RFC 2181, section 9).
+     *   <li>Drop answers from the end.
+     *   <li>If no answer fits, set the TC flag, because an empty response would claim that there are no records.
+     * </ol>
+     */
     byte[] encode(Message query, ResponseBuilder response, AgentConfig.Dns config) {
         int keep = response.groups.size();
         boolean droppedAnswers = response.exceedsSizeLimit;
+        boolean minimal = droppedAnswers;
         while (true) {
             boolean truncated =
                     droppedAnswers
                             ? alwaysSetsTc || config.responseSize().enableTruncate()
                             : response.exceedsAnswerLimit && config.responseSize().enableTruncate();
-            byte[] wire = wire(message(query, response, keep, truncated, config), config);
+            byte[] wire = wire(message(query, response, keep, minimal, truncated, config), config);
             if (wire.length <= maxBytes) {
                 return wire;
             }
-            if (keep == 0) {
+            if (!minimal) {
+                minimal = true;
+            } else if (keep > 1) {
+                keep = Math.clamp(keep * maxBytes / wire.length, 1, keep - 1);
+                droppedAnswers = true;
+            } else {
                 var bare = new ResponseBuilder(response.rcode, response.authoritative);
-                return wire(message(query, bare, 0, true, config), config);
+                return wire(message(query, bare, 0, minimal, /* truncated= */ true, config), config);
             }
-            keep = Math.min(keep - 1, keep * maxBytes / wire.length);
-            droppedAnswers = true;
         }
     }
 
@@ -120,6 +132,7 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
             Message query,
             ResponseBuilder response,
             int keep,
+            boolean minimal,
             boolean truncated,
             AgentConfig.Dns config) {
         Header queryHeader = query.getHeader();
@@ -149,8 +162,10 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
         List<ResponseBuilder.Group> groups = response.groups.subList(0, keep);
         groups.forEach(group -> message.addRecord(group.answer(), Section.ANSWER));
         response.authority.forEach(record -> message.addRecord(record, Section.AUTHORITY));
-        distinct(groups).forEach(record -> message.addRecord(record, Section.ADDITIONAL));
-        response.additional.forEach(record -> message.addRecord(record, Section.ADDITIONAL));
+        addExtras(message, groups, minimal);
+        if (!minimal) {
+            response.additional.forEach(record -> message.addRecord(record, Section.ADDITIONAL));
+        }
         OPTRecord opt = query.getOPT();
         if (opt != null) {
             message.addRecord(echo(opt), Section.ADDITIONAL);
@@ -164,35 +179,32 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
      * instead.
      */
     private static boolean isCacheable(ResponseBuilder response) {
-        List<Record> maxAnswers =
+        List<Record> answers =
                 response.groups.stream().map(ResponseBuilder.Group::answer).toList();
-        List<Record> records = maxAnswers.isEmpty() ? response.authority : maxAnswers;
+        List<Record> records = answers.isEmpty() ? response.authority : answers;
         return records.stream().mapToLong(Record::getTTL).min().orElse(0) > 0
-                && maxAnswers.stream()
+                && answers.stream()
                         .filter(CNAMERecord.class::isInstance)
                         .map(alias -> ((CNAMERecord) alias).getTarget())
                         .allMatch(to ->
-                                maxAnswers.stream().anyMatch(each -> each.getName().equals(to)));
+                                answers.stream().anyMatch(each -> each.getName().equals(to)));
     }
 
     /**
-     * Returns the additional records of all groups without duplicates. For speed, only records with
-     * the same name are compared.
+     * Adds the additional records of the groups. The records of a name come from the first group that has any.
+     *
+     * @param minimal whether to add only the first record of each name
      */
-    private static List<Record> distinct(List<ResponseBuilder.Group> groups) {
-        var distinct = new ArrayList<Record>();
-        var byName = new HashMap<Name, List<Record>>();
-        for (ResponseBuilder.Group group : groups) {
-            for (Record record : group.extras()) {
-                List<Record> same =
-                        byName.computeIfAbsent(record.getName(), name -> new ArrayList<>(1));
-                if (!same.contains(record)) {
-                    same.add(record);
-                    distinct.add(record);
+    private static void addExtras(Message message, List<ResponseBuilder.Group> groups, boolean minimal) {
+        var firstGroups = new HashMap<Name, Integer>();
+        for (int i = 0; i < groups.size(); i++) {
+            for (Record record : groups.get(i).extras()) {
+                Integer firstGroup = firstGroups.putIfAbsent(record.getName(), i);
+                if (firstGroup == null || (firstGroup == i && !minimal)) {
+                    message.addRecord(record, Section.ADDITIONAL);
                 }
             }
         }
-        return distinct;
     }
 
     private static OPTRecord echo(OPTRecord queryOpt) {

@@ -408,6 +408,55 @@ class DnsQueryHandlerTest {
                 .containsExactlyInAnyOrderElementsOf(targets);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"10.0.0.2", "8.8.8.8"})
+    void dropsMetadataBeforeInstances(String address) throws IOException {
+        for (int i = 0; i < 60; i++) {
+            catalog.node("host-" + (100 + i), "10.1.0." + i, Map.of("rack", "r1", "note", "x".repeat(40)));
+            catalog.service("host-" + (100 + i), "web", "", 80, "passing");
+            for (int size : List.of(512, 1232, 4096)) {
+                byte[] query = query("web.service.consul.", Type.SRV, size).toWire();
+                String settings = "dns_config { enable_truncate = true, enable_additional_node_meta_txt = %s }";
+                var answer = new Message(handler(settings.formatted(true)).answer(query, false, client(address)));
+                var plain = new Message(handler(settings.formatted(false)).answer(query, false, client(address)));
+                int instances = answer.getSection(Section.ANSWER).size();
+                assertThat(instances).isEqualTo(plain.getSection(Section.ANSWER).size());
+                assertThat(answer.getHeader().getFlag(Flags.TC)).isEqualTo(instances <= i);
+                assertThat(count(answer, Type.A)).isEqualTo(instances);
+                assertThat(count(answer, Type.TXT)).isIn(i == 0 ? 2L : 0L, 2L * (i + 1));
+            }
+        }
+    }
+
+    private static long count(Message answer, int additionalType) {
+        return answer.getSection(Section.ADDITIONAL).stream()
+                .filter(record -> record.getType() == additionalType)
+                .count();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {400, 470, 600})
+    void dropsMetadataBeforeNodeAddress(int bytes) throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of("text", "x".repeat(bytes)));
+        DnsPeer client = client("10.0.0.2");
+        var answer = new Message(handler("").answer(query("a.node.consul.", Type.A).toWire(), false, client));
+        assertThat(records(answer)).containsExactly("A 10.0.0.1");
+        assertThat(answer.getHeader().getFlag(Flags.TC)).isFalse();
+        var text = new Message(handler("").answer(query("a.node.consul.", Type.TXT).toWire(), false, client));
+        assertThat(text.getHeader().getFlag(Flags.TC)).isEqualTo(records(text).isEmpty());
+    }
+
+    @Test
+    void compressesAdditionalRecordsButNotSrvTargets() throws IOException {
+        registerInstances(5);
+        byte[] wire = handler("").answer(query("many.service.consul.", Type.SRV).toWire(), true, PUBLIC_CLIENT);
+        for (int i = 0; i < 5; i++) {
+            assertThat(new String(wire, StandardCharsets.ISO_8859_1))
+                    .containsOnlyOnce("\2m" + i + "\4node\3dc1\6consul\0")
+                    .containsOnlyOnce("\2m" + i);
+        }
+    }
+
     @Test
     void echoesClientSubnetOption() throws Exception {
         registerInstances(1);
@@ -520,13 +569,74 @@ class DnsQueryHandlerTest {
 
     @Test
     void followsCnamesUpToDepthLimit() throws IOException {
-        catalog.node("loop", "loop.node.consul", Map.of());
-        catalog.node("alias", "end.node.consul", Map.of());
-        catalog.node("end", "10.0.0.9", Map.of());
-        assertThat(udp("alias.node.consul.", Type.A).getSection(Section.ANSWER))
-                .extracting(record -> Type.string(record.getType()))
-                .containsExactly("CNAME", "A");
-        assertThat(udp("loop.node.consul.", Type.A).getSection(Section.ANSWER)).hasSize(4);
+        catalog.node("n0", "10.0.0.9", Map.of());
+        for (int i = 1; i <= 5; i++) {
+            catalog.node("n" + i, "n" + (i - 1) + ".node.consul", Map.of());
+        }
+        assertThat(records(udp("n3.node.consul.", Type.A))).hasSize(4).endsWith("A 10.0.0.9");
+        assertThat(records(udp("n5.node.consul.", Type.A))).hasSize(4).endsWith("CNAME n1.node.consul.");
+    }
+
+    @Test
+    void endsCnameLoopWithoutRepeatingRecords() throws IOException {
+        catalog.node("self", "self.node.consul", Map.of())
+                .node("a", "B.node.consul", Map.of())
+                .node("b", "A.node.consul", Map.of())
+                .service("a", "web", "", 80, "passing");
+        assertThat(records(udp("self.node.consul.", Type.A))).hasSize(1);
+        assertThat(records(udp("a.node.consul.", Type.A))).hasSize(2);
+        assertThat(records(udp("web.service.consul.", Type.A))).hasSize(3);
+        assertThat(tcp("web.service.consul.", Type.SRV).getSection(Section.ADDITIONAL)).hasSize(2);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "10.0.0.1, vault.service.consul, vault.service, A, A 10.0.0.1",
+        "10.0.0.1, Vault.service.consul., vAULT.service, A, A 10.0.0.1",
+        "10.0.0.1, vault.service.consul, vault.service, AAAA, ''",
+        "10.0.0.1, vault.service.consul, vault.service, SRV, SRV 1 5 80 a.node.dc1.consul.",
+        "10.0.0.1, vault.service.consul, active.vault.service, A, CNAME vault.service.consul.; A 10.0.0.1",
+        "10.0.0.1, active.vault.service.consul, vault.service, A, CNAME active.vault.service.consul.; A 10.0.0.1",
+        "10.0.0.1, q.query.consul, q.query, A, A 10.0.0.1",
+        "host.example, vault.service.consul, vault.service, A, CNAME host.example.",
+        "host.example, vault.service.consul, vault.service, SRV, SRV 1 5 80 host.example."
+    })
+    void usesNodeAddressIfServiceAddressIsQueriedName(
+            String nodeAddress, String address, String name, String type, String expected) throws IOException {
+        catalog.node("a", nodeAddress, Map.of())
+                .service("a", "vault", address, 80, "passing", "active")
+                .query("q", "vault", "");
+        assertThat(String.join("; ", records(udp(name + ".consul.", Type.value(type)))))
+                .isEqualToIgnoringCase(expected);
+    }
+
+    /** A resolver that has cached a CNAME uses it for every type, and would no longer ask for the IP address. */
+    @ParameterizedTest
+    @ValueSource(ints = {Type.AAAA, Type.CNAME, Type.HTTPS})
+    void returnsNoCnameIfInstanceHasIpAddressOfOtherType(int type) throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of())
+                .service("a", "web", "", 80, "passing")
+                .service("a", "web", "web.example", 81, "passing", "cloud");
+        Message answer = udp("web.service.consul.", type);
+        assertThat(answer.getRcode()).isEqualTo(Rcode.NOERROR);
+        assertThat(records(answer)).isEmpty();
+        assertThat(records(udp("cloud.web.service.consul.", type))).containsExactly("CNAME web.example.");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "Consul, NOERROR, 1",
+        "dc1.consul, NOERROR, 0",
+        "service.consul, NOERROR, 0",
+        "consul.service.consul, NOERROR, 0",
+        "none.service.consul, NXDOMAIN, 0"
+    })
+    void returnsNsRecordsOnlyAtApex(String name, String rcode, int answers) throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of()).service("a", "consul", "", 8300, "passing");
+        Message answer = udp(name + ".", Type.NS);
+        assertThat(Rcode.string(answer.getRcode())).isEqualTo(rcode);
+        assertThat(records(answer)).hasSize(answers);
+        assertThat(records(udp(name + ".", Type.SOA))).hasSize(1);
     }
 
     /** RFC 2181, section 10.1, forbids any other record for a name that has a CNAME. */
