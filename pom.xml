@@ -50,7 +50,6 @@
     <!-- The default of ui_config.docs_url. The Makefile sets this property from DOCS_URL. -->
     <docs.url/>
     <error-prone.version>2.52.0</error-prone.version>
-    <google-java-format.version>2.0.0</google-java-format.version>
     <graalvm.version>25.0.2</graalvm.version>
     <jackson.version>2.23.1</jackson.version>
     <javalin.version>7.2.4</javalin.version>
@@ -62,6 +61,7 @@
     <junit.version>6.1.3</junit.version>
     <logback.version>1.6.10</logback.version>
     <nullaway.version>0.14.4</nullaway.version>
+    <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <pcollections.version>5.0.0</pcollections.version>
     <!-- Later versions warn about the generated code of JRaft. See ADR 7. -->
     <protobuf.version>3.25.5</protobuf.version>
@@ -463,10 +463,10 @@
           <configuration>
             <java>
               <!-- This step also removes unused imports. -->
-              <googleJavaFormat>
-                <version>${google-java-format.version}</version>
-                <style>AOSP</style>
-              </googleJavaFormat>
+              <palantirJavaFormat>
+                <version>${palantir-java-format.version}</version>
+                <formatJavadoc>true</formatJavadoc>
+              </palantirJavaFormat>
             </java>
           </configuration>
         </plugin>

@@ -261,7 +261,7 @@ public record AclEndpoint(
     private static boolean isLocal(
             State state, TableDef<?> table, String id, Supplier<AclOp<?>> change) {
         return id.isEmpty()
-                ? change.get() instanceof AclOp.CreateToken(AclToken token, _) && token.local()
+                ? change.get() instanceof AclOp.CreateToken(AclToken token, var _) && token.local()
                 : ReplicatedAclTable.isLocal(state, table, Keys.fold(id));
     }
 

@@ -150,7 +150,7 @@ public record SnapshotEndpoint(
      */
     private boolean proposeStep(State state, RestoreOp step) {
         RestoreChunk other = RestoreTable.last(state);
-        if (step instanceof RestoreOp.Stage(String restore, int part, _)
+        if (step instanceof RestoreOp.Stage(String restore, int part, var _)
                 && part == 0
                 && other != null
                 && !other.restore().equals(restore)) {
